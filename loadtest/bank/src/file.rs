@@ -1,8 +1,8 @@
 //! One file of the bank: a payment order with a name, a sender and an address as they occur in practice.
 
 use flotilla_model::{
-    AccountName, Activity, ActivityKind, Added, BlobId, Ciphertext, Command, DownloadedFile, EncodedCommand, EventId,
-    FilePath, FileStored, NodeId, Protocol, PutCondition, Sha256, StepReport, StepResult, Transfer, TransferId,
+    AccountName, Activity, ActivityKind, BlobId, Ciphertext, Command, DownloadedFile, EncodedCommand, EventId,
+    FilePath, FileStored, NodeId, Protocol, PutCondition, Sha256, Sparse, StepReport, StepResult, Transfer, TransferId,
     TransferState, WorkerId,
 };
 use ring::digest::{SHA256, digest};
@@ -117,9 +117,9 @@ impl BankFile {
             worker: Some((report.node, report.worker)),
             steps: vec![report],
             failure: None,
-            notes: Added::default(),
-            arrival: Added::default(),
-            holds: Added::default(),
+            notes: Sparse::default(),
+            arrival: Sparse::default(),
+            holds: Vec::new(),
         }
     }
 
@@ -137,13 +137,16 @@ impl BankFile {
             fetched: None,
             failure: None,
             at_ms: self.started_ms() - 40,
-            login: Added::default(),
-            client: Added::default(),
+            login: None,
+            client: None,
+            file: None,
         };
         let download = Activity {
             kind: ActivityKind::Download,
             path: self.path.as_str().to_owned(),
-            target: Some(DownloadedFile { transfer: self.transfer_id(), length, sha256: self.sha256 }.to_target()),
+            file: Some(Box::new(
+                DownloadedFile { transfer: self.transfer_id(), length, sha256: self.sha256 }.recorded(),
+            )),
             bytes: length,
             fetched: Some(self.blob),
             at_ms: self.at_ms + SETTLED_MS,

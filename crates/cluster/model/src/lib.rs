@@ -33,12 +33,11 @@
 //! | `state`, `invariants` | the state as a whole, and what holds between any two commands |
 //! | `command`, `outcome`, `rejection_numbers`, `apply`, `limits` | commands, their results, their dispatch, and the log's time |
 //! | `change` | the one description of a change |
-//! | `snapshot`, `formats`, `legacy`, `named`, `numbered`, `added` | encodings, and the formats of earlier releases |
-//! | `table`, `indexed_table`, `ordered_map`, `interned` | collections that are cheap to clone |
+//! | `snapshot`, `formats`, `legacy`, `named`, `numbered` | encodings, and the formats of earlier releases |
+//! | `table`, `indexed_table`, `ordered_map`, `interned`, `sparse` | collections that are cheap to clone |
 //! | `ids`, `names`, `parameter_names`, `password`, `sealed`, `failure_text` | identifiers, validated names, and other small values |
 //! | `mix`, `planted` | hash mixing; planted bugs for the simulation |
 
-mod added;
 pub mod administrators;
 mod apply;
 pub mod approvals;
@@ -93,6 +92,7 @@ pub mod routes;
 pub mod runs;
 mod sealed;
 mod snapshot;
+mod sparse;
 mod state;
 mod table;
 pub mod tracking;
@@ -145,7 +145,6 @@ pub use TrustRejection::*;
 pub use UploadCommand::*;
 pub use UploadRejection::*;
 
-pub use added::Added;
 pub use administrators::{
     AddAdministratorCertificate, Administrator, AdministratorCertificate, AdministratorCommand, AdministratorRejection,
     AdministratorRole, Administrators, ApiToken, CreateApiToken, Delegation, FactorProof, FailedLogins, LoginFailures,
@@ -271,11 +270,12 @@ pub use runs::{
 };
 pub use sealed::Sealed;
 pub use snapshot::{PlacePayload, SnapshotError};
+pub use sparse::Sparse;
 pub use state::State;
 pub use table::{RowSlot, Table};
 pub use tracking::{
-    Activity, ActivityKind, AlgorithmUse, DownloadedFile, FeedEntry, FeedFact, LoginClient, SentFile, SshAlgorithm,
-    Tracking, TrackingCommand, TransferChange,
+    Activity, ActivityFile, ActivityKind, AlgorithmUse, DownloadedFile, FeedEntry, FeedFact, LinkDownload, LoginClient,
+    SentFile, SshAlgorithm, Tracking, TrackingCommand, TransferChange,
 };
 pub use transfers::{
     DeliveryId, DeliveryStatus, KnownName, Month, MonthlyFigures, NameScope, NotDelivered, Protocol, ReportStart,

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use flotilla_model::{
-    Account, AccountName, Activity, ActivityKind, Added, BlobId, Command, DownloadedFile, Feature, FileRecord,
+    Account, AccountName, Activity, ActivityFile, ActivityKind, BlobId, Command, DownloadedFile, Feature, FileRecord,
     LoginClient, RecordActivity, State,
 };
 use flotilla_replicated_log::{ProposalError, RefusalKind, RefusalLog, RefusedAttempt, ReplicatedLog};
@@ -74,8 +74,9 @@ impl ActivityGap {
                 "a node's buffer was full; actions missing from the next {seconds} s: {}",
                 self.rows
             )),
-            login: Added::default(),
-            client: Added::default(),
+            login: None,
+            client: None,
+            file: None,
             ..self.first
         }
     }
@@ -277,8 +278,9 @@ fn activity(kind: ActivityKind, account: &AccountName, client: Client, path: &st
         fetched: None,
         failure: None,
         at_ms: now_ms(),
-        login: Added::default(),
-        client: Added::default(),
+        login: None,
+        client: None,
+        file: None,
     }
 }
 
@@ -295,8 +297,7 @@ pub struct TrackedDownload {
     recorder: Arc<Recorder>,
     row: Activity,
     left_bytes: u64,
-    /// The offset of the first byte that the client has asked for.
-    start: u64,
+    file: ActivityFile,
     /// The blob, if the response covers all of it.
     contents: Option<BlobId>,
 }
@@ -305,21 +306,18 @@ impl TrackedDownload {
     /// `length` is the number of bytes at the file's end that the client has asked for.
     pub fn new(caller: &Caller, path: &str, length: u64, file: &FileRecord) -> Self {
         let read = DownloadedFile { transfer: file.transfer, length: file.length, sha256: file.sha256 };
-        let target = Some(read.to_target());
-        let row = Activity { target, ..action(ActivityKind::Download, caller, path) };
+        let row = action(ActivityKind::Download, caller, path);
         // A partial download does not count as a fetch, because a fetched file may be replaced and the rest would be lost.
         let contents = (length == file.length).then_some(file.blob);
-        let start = file.length.saturating_sub(length);
-        Self { recorder: Arc::clone(&caller.partners.activity), row, left_bytes: length, start, contents }
+        let file = ActivityFile { start: file.length.saturating_sub(length), ..read.recorded() };
+        Self { recorder: Arc::clone(&caller.partners.activity), row, left_bytes: length, file, contents }
     }
 
     /// Like [`Self::new`]. The log joins the ranges that a guest downloads, so that a resumed download counts as complete.
     pub fn of_range(caller: &Caller, path: &str, range: &std::ops::Range<u64>, file: &FileRecord) -> Self {
         let mut download = Self::new(caller, path, range.end - range.start, file);
-        download.start = range.start;
-        if let Some(link) = caller.guest().and_then(|guest| guest.download_from(range.start)) {
-            download.row.target.get_or_insert_default().push_str(&link.to_words());
-        }
+        download.file.start = range.start;
+        download.file.link = caller.guest().and_then(|guest| guest.download());
         download
     }
 
@@ -330,7 +328,7 @@ impl TrackedDownload {
 
     /// Records that the client did not ask for this many of the first bytes after all. The download is then partial.
     pub fn skipped(&mut self, bytes: u64) {
-        self.start = bytes;
+        self.file.start = bytes;
         self.left_bytes = self.left_bytes.saturating_sub(bytes);
         self.contents = self.contents.filter(|_| bytes == 0);
     }
@@ -344,10 +342,7 @@ impl TrackedDownload {
 impl Drop for TrackedDownload {
     fn drop(&mut self) {
         let mut row = self.row.clone();
-        // Deadlines join the parts of a resumed download by their offsets.
-        if self.start > 0 && row.link_download().is_none() {
-            row.target = row.target.map(|file| format!("{file} {}", self.start));
-        }
+        row.file = Some(Box::new(self.file));
         if self.left_bytes == 0 {
             row.fetched = self.contents;
         } else {

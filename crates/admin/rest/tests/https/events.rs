@@ -134,8 +134,9 @@ async fn partner_activity_is_listed_and_exported() {
         fetched,
         failure: failure.map(str::to_owned),
         at_ms: NOW_MS,
-        login: Default::default(),
-        client: Default::default(),
+        login: None,
+        client: None,
+        file: None,
     };
     let rows = vec![
         row("ann", ActivityKind::Login, "", None, Some("wrong password")),

@@ -264,8 +264,9 @@ impl World {
                 fetched: Some(BlobId(file.into())),
                 failure: None,
                 at_ms: self.now_ms,
-                login: Added::default(),
-                client: Added::default(),
+                login: None,
+                client: None,
+                file: None,
             };
             self.propose(RecordActivity { rows: vec![download], now_ms: self.now_ms }).unwrap();
         }

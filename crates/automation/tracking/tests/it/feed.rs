@@ -145,8 +145,9 @@ impl TestFeed {
                 fetched: Some(blob),
                 failure: None,
                 at_ms: NOW_MS,
-                login: Default::default(),
-                client: Default::default(),
+                login: None,
+                client: None,
+                file: None,
             };
             self.state.apply(&Command::Tracking(RecordActivity { rows: vec![row.clone()], now_ms: NOW_MS })).unwrap();
             self.push(FeedFact::Activity {
@@ -169,8 +170,9 @@ impl TestFeed {
             fetched: None,
             failure: Some(Activity::failure_of(attempts, "wrong")),
             at_ms: NOW_MS,
-            login: Default::default(),
-            client: Default::default(),
+            login: None,
+            client: None,
+            file: None,
         };
         self.state.apply(&Command::Tracking(RecordActivity { rows: vec![row.clone()], now_ms: NOW_MS })).unwrap();
         self.push(FeedFact::Activity { number: *self.state.tracking.activity().last().unwrap().0, row: row.into() });

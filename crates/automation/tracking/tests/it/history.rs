@@ -65,8 +65,9 @@ impl Scene {
             fetched: None,
             failure: None,
             at_ms: now_ms,
-            login: Default::default(),
-            client: Default::default(),
+            login: None,
+            client: None,
+            file: None,
         };
         self.apply(&Command::Tracking(RecordActivity { rows: vec![row], now_ms }));
     }

@@ -60,9 +60,9 @@ fn samples() -> [Record; 4] {
         worker: Some((node, worker)),
         steps: vec![report],
         failure: Some("refused".to_owned()),
-        notes: Added::default(),
-        arrival: Added::default(),
-        holds: Added::default(),
+        notes: Sparse::default(),
+        arrival: Sparse::default(),
+        holds: Vec::new(),
     });
     let download = Activity {
         account: account.clone(),
@@ -75,8 +75,9 @@ fn samples() -> [Record; 4] {
         fetched: Some(BlobId(8)),
         failure: None,
         at_ms,
-        login: Added::default(),
-        client: Added::default(),
+        login: None,
+        client: None,
+        file: None,
     };
     let (partner, message_id) = (IntegrationName::parse("acme").unwrap(), "1@acme".to_owned());
     let detail = As2Detail::Arrival(As2Arrival { partner, message_id, protection: "signed".to_owned(), receipt: None });

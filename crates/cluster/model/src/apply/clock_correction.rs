@@ -163,7 +163,7 @@ impl Correction {
         let times = [&mut row.started_ms, &mut row.stored_ms].into_iter().chain(&mut row.ended_ms).chain(steps);
         times.for_each(|at_ms| self.redate(at_ms));
         row.arrival.change(|notes| notes.receivers.iter_mut().for_each(|receiver| self.redate(&mut receiver.at_ms)));
-        row.holds.change(|holds| holds.iter_mut().for_each(|hold| hold.redate(self)));
+        row.holds.iter_mut().for_each(|hold| hold.redate(self));
         row.notes.change(|notes| {
             notes.runs.iter_mut().for_each(|run| self.redate(&mut run.since_ms));
             notes.facts.iter_mut().for_each(|fact| fact.redate(self));

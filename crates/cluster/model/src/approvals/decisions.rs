@@ -136,7 +136,7 @@ fn check_second_person(state: &State, by: Author<'_>, request: u64) -> Result<()
         return Err(ApprovalRefusal::CertificateRemoved { request });
     }
     let requester = keyholders_of_request(state, row);
-    let of_approvals = row.approved_by.iter().filter_map(|name| row.safeguards()?.approvers.get(name)).flatten();
+    let of_approvals = row.approved_by.iter().filter_map(|name| row.safeguards().approvers.get(name)).flatten();
     let of_request = requester.names.iter().filter(|_| !requester.has_unknown);
     match of_request.chain(&row.approved_by).chain(of_approvals).find_map(|name| common_holder(state, &approver, name))
     {
@@ -171,7 +171,7 @@ fn approve(state: &mut State, by: Author<'_>, request: u64, now_ms: u64) -> Resu
     next.advance_clock(now_ms);
     if legacy::compares_keyholders(state) {
         let holders = keyholders(state, by).names;
-        row.notes.safeguards.change(|safeguards| safeguards.approvers.insert(by.0.who.clone(), holders));
+        row.notes.safeguards.approvers.insert(by.0.who.clone(), holders);
     }
     let is_complete = row.approved_by.len() >= needed;
     if is_complete && row.needs_repeat {
@@ -210,7 +210,7 @@ pub(crate) fn forget_approvals_of(state: &mut State, name: &AccountName) {
     let waiting = state.approvals.requests.iter().filter(|(_, row)| row.status == ApprovalStatus::Waiting);
     for request in waiting.map(|(request, _)| *request).collect::<Vec<_>>() {
         state.approvals.requests.update(&request, |row| {
-            let safeguards = row.notes.safeguards.get().filter(|_| follows_holders);
+            let safeguards = follows_holders.then_some(&row.notes.safeguards);
             row.approved_by.retain(|other| {
                 let holders = safeguards.and_then(|safeguards| safeguards.approvers.get(other));
                 other != name.as_str() && holders.is_none_or(|holders| !holders.contains(name.as_str()))

@@ -205,8 +205,7 @@ fn hold(
     let (operation, subject) = change.title();
     let needs_repeat = change.command.needs_repeat() || is_without_edge_keys(&change.command);
     let least_ms = if safeguards.is_lock_out { ApprovalRequest::LOCK_OUT_LIFETIME_MS_MIN } else { 0 };
-    let mut notes = RequestNotes::default();
-    notes.safeguards.change(|stored| *stored = safeguards);
+    let notes = RequestNotes { ending: None, safeguards };
     let outline = if legacy::has_request_outlines(state) { comparison.outline() } else { RequestOutline::default() };
     let row = ApprovalRequest {
         origin: Origin { who: shortened(by.0.who.clone()), remote: shortened(by.0.remote.clone()) },

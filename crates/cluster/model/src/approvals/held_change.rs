@@ -168,7 +168,7 @@ pub(super) fn approvable_change_with(
     drafted_credential: &str,
 ) -> Result<(HeldChange, Deviations), Rejection> {
     let (change, by) = (state.approvals.stored_change(request, row)?, (&row.origin, row.credential.as_str()));
-    let (requested, safeguards) = (change.commands(), row.safeguards().filter(|one| one.requester.is_some()));
+    let (requested, safeguards) = (change.commands(), Some(row.safeguards()).filter(|one| one.requester.is_some()));
     let is_stale = match safeguards {
         Some(_) => {
             guarded_target(state, by, requested.clone()) != row.target

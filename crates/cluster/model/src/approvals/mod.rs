@@ -71,7 +71,7 @@ pub(crate) use lock_outs::is_lock_out;
 pub use outline::RequestOutline;
 pub use requested_files::contents_in_words;
 pub use rights::{EffectNeed, is_permitted_to_provider, judge_effects, lacks_file_right};
-use safeguards::RequestNotes;
+pub(crate) use safeguards::RequestNotes;
 pub use scim_holders::ScimHolders;
 pub use still_valid::kept_by_request;
 

@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 use super::ApprovalRequest;
 use super::keyholders::Keyholders;
-use crate::added::{Added, OptionWith};
 
 /// Empty in a request that was made before release 0.10.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -33,24 +32,11 @@ pub(crate) enum Untouched {
     MustChangePassword,
 }
 
-/// The last optional field of a request, and the fields that were added to it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+/// The end of a request, and the facts that guard it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct RequestNotes {
     pub(crate) ending: Option<String>,
-    pub(crate) safeguards: Added<Safeguards>,
-}
-
-impl Serialize for RequestNotes {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        self.safeguards.stored_with(&self.ending).serialize(serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for RequestNotes {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (ending, safeguards) = OptionWith::<String, Safeguards>::deserialize(deserializer)?.split();
-        Ok(Self { ending, safeguards })
-    }
+    pub(crate) safeguards: Safeguards,
 }
 
 impl ApprovalRequest {
@@ -59,15 +45,15 @@ impl ApprovalRequest {
         self.notes.ending.as_deref()
     }
 
-    pub(crate) fn safeguards(&self) -> Option<&Safeguards> {
-        self.notes.safeguards.get()
+    pub(crate) fn safeguards(&self) -> &Safeguards {
+        &self.notes.safeguards
     }
 
     pub(crate) fn recorded_keyholders(&self) -> Option<&Keyholders> {
-        self.safeguards()?.requester.as_ref()
+        self.safeguards().requester.as_ref()
     }
 
     pub(crate) fn is_lock_out(&self) -> bool {
-        self.safeguards().is_some_and(|safeguards| safeguards.is_lock_out)
+        self.safeguards().is_lock_out
     }
 }

@@ -5,9 +5,9 @@ use std::hash::{Hash, Hasher};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::added::OptionWith;
 use crate::change::ChangeDescription;
 use crate::ids::Sha256;
+use crate::legacy::OptionWith;
 use crate::ordered_map::OrderedSet;
 
 /// The maximum length of a row's author, address and credential, in bytes. Releases up to 0.9 truncate every text of a row to it.

@@ -4,7 +4,6 @@ use std::ops::Range;
 
 use super::expectation::{ExpectationKind, ExpectedFiles, expectations_for};
 use super::watch::CountedFile;
-use crate::added::Added;
 use crate::files::{self, FileRecord, Receiver};
 use crate::ids::{Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
@@ -17,14 +16,6 @@ use crate::transfers::{Protocol, Transfer};
 
 pub(super) fn contents_of(sha256: Sha256) -> u128 {
     sha256.0.first_chunk().map_or(0, |bytes| u128::from_le_bytes(*bytes))
-}
-
-fn as_sent(name: Option<FilePath>) -> Added<Option<FilePath>> {
-    let mut added = Added::default();
-    if name.is_some() {
-        added.change(|stored| *stored = name);
-    }
-    added
 }
 
 /// Counts an upload under the name `path`, unless the name is temporary or a scanner has yet to release the file.
@@ -48,7 +39,7 @@ pub(crate) fn count_expected_arrival(state: &mut State, transfer: TransferId, pa
 pub(super) fn can_count(state: &State, row: &Transfer, path: &FilePath) -> bool {
     // A WebDAV client that locks a new name creates an empty file, which looks like any other empty upload over HTTPS.
     let is_placeholder = row.length == 0 && matches!(row.protocol, Protocol::Https | Protocol::Webdav);
-    let is_refused = row.notes.get().is_some_and(|notes| notes.quarantined > 0);
+    let is_refused = row.notes.quarantined > 0;
     !(is_placeholder
         || is_refused
         || crate::links::is_unasked(state, row)
@@ -65,7 +56,7 @@ pub(super) fn arrival_of(state: &State, row: &Transfer, path: &FilePath, at_ms: 
         transfer: Some(row.id),
         transferred_ms: row.stored_ms,
         at_ms,
-        sent_as: unnumbered(state, row.id, path),
+        sent_as: files::path_before_numbering(state, row.id, path),
     }
 }
 
@@ -113,7 +104,7 @@ pub(crate) fn count_expected_deliveries(state: &mut State, event: &EventRecord, 
         transfer: None,
         transferred_ms: at_ms,
         at_ms,
-        sent_as: unnumbered(state, file.transfer, &file.path),
+        sent_as: files::path_before_numbering(state, file.transfer, &file.path),
     });
     for file in counted.collect::<Vec<_>>() {
         count_expected_file(state, &event.account, &file);
@@ -135,7 +126,7 @@ pub(crate) fn count_expected_download(state: &mut State, row: &Activity, now_ms:
     let bytes = row.downloaded_file().filter(|_| is_joined).map_or(row.bytes, |read| read.length);
     let (length, at_ms) = (file.map_or(bytes, |file| file.length), now_ms.max(state.header.clock_ms));
     let (kind, contents) = (ExpectationKind::Fetch, blob.0);
-    let sent_as = row.downloaded_file().map(|read| unnumbered(state, read.transfer, &path)).unwrap_or_default();
+    let sent_as = row.downloaded_file().and_then(|read| files::path_before_numbering(state, read.transfer, &path));
     let file = CountedFile { kind, path, length, contents, transfer: None, transferred_ms: at_ms, at_ms, sent_as };
     count_expected_file(state, &row.account, &file);
 }
@@ -172,7 +163,7 @@ pub(super) fn receipt_of(receiver: &Receiver, transfer: TransferId, transferred_
         transfer: Some(transfer),
         transferred_ms,
         at_ms: receiver.at_ms,
-        sent_as: as_sent(receiver.sent_as.clone()),
+        sent_as: receiver.sent_as.clone(),
     }
 }
 
@@ -190,15 +181,10 @@ pub(crate) fn count_expected_placement(state: &mut State, run: &EventRecord, fil
     // An expectation names the folders of its own account, as it does for `send`.
     let folder = state.transfers.get(&file.transfer).and_then(|row| row.path.folders().last()).unwrap_or_default();
     let Ok(path) = name.inside(folder) else { return };
-    let (at_ms, sent_as) = (state.header.clock_ms, unnumbered(state, file.transfer, &path));
+    let (at_ms, sent_as) = (state.header.clock_ms, files::path_before_numbering(state, file.transfer, &path));
     let (kind, length, contents) = (ExpectationKind::Deliver, file.length, contents_of(file.sha256));
     let file = CountedFile { kind, path, length, contents, transfer: None, transferred_ms: at_ms, at_ms, sent_as };
     count_expected_file(state, &run.account, &file);
-}
-
-/// The path with the name as sent, if the file has got a number.
-fn unnumbered(state: &State, transfer: TransferId, path: &FilePath) -> Added<Option<FilePath>> {
-    as_sent(files::path_before_numbering(state, transfer, path))
 }
 
 fn count_expected_file(state: &mut State, account: &AccountName, file: &CountedFile) {

@@ -3,7 +3,6 @@
 //! The file itself is not marked as fetched: that allows its removal, and the last bytes of an interrupted part may never have arrived.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 use super::expectation::{ExpectationKind, expectations_for};
 use crate::formats::Feature;
@@ -73,15 +72,8 @@ pub(super) fn first_fetched(state: &State, row: &Activity) -> Option<BlobId> {
 }
 
 fn covers<'a>(parts: impl Iterator<Item = &'a Activity>, length: u64) -> bool {
-    let mut ranges: Vec<_> = parts.map(sent_range).collect();
+    let mut ranges: Vec<_> = parts.map(Activity::sent_range).collect();
     ranges.sort_unstable_by_key(|range| range.start);
     let end = ranges.iter().fold(0, |end: u64, range| if range.start <= end { end.max(range.end) } else { end });
     end > 0 && end >= length
-}
-
-/// The offset follows the [`DownloadedFile`](crate::DownloadedFile) in the row's target, unless it is 0.
-fn sent_range(row: &Activity) -> Range<u64> {
-    let word = row.target.as_deref().and_then(|target| target.split(' ').nth(3));
-    let start: u64 = word.and_then(|word| word.parse().ok()).unwrap_or(0);
-    start..start.saturating_add(row.bytes)
 }

@@ -1,9 +1,8 @@
 //! The deadlines of one expectation for one account. Transfers only add files; states change in [`DeadlineWatch::judge`].
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 use super::expectation::{Expectation, ExpectationKey, ExpectationKind, ExpectedFiles};
-use crate::added::{Added, OptionWith};
 use crate::apply::Correction;
 use crate::failure_text::FailureText;
 use crate::ids::{EventId, TransferId};
@@ -70,7 +69,7 @@ pub struct DeadlinePlan {
     pub times: Option<DeadlineTimes>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CountedFile {
     pub kind: ExpectationKind,
     pub path: FilePath,
@@ -83,29 +82,13 @@ pub struct CountedFile {
     pub(crate) transferred_ms: u64,
     pub at_ms: u64,
     /// The name as sent, if `path` has got a number.
-    pub(crate) sent_as: Added<Option<FilePath>>,
-}
-
-/// The field order defines the format.
-impl Serialize for CountedFile {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { kind, path, length, contents, transfer, transferred_ms, at_ms, sent_as } = self;
-        (kind, path, length, contents, sent_as.stored_with(transfer), transferred_ms, at_ms).serialize(serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for CountedFile {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (kind, path, length, contents, transfer, transferred_ms, at_ms) = Deserialize::deserialize(deserializer)?;
-        let (transfer, sent_as) = OptionWith::split(transfer);
-        Ok(Self { kind, path, length, contents, transfer, transferred_ms, at_ms, sent_as })
-    }
+    pub(crate) sent_as: Option<FilePath>,
 }
 
 impl CountedFile {
     /// Whether an expectation asks for this file, under its stored name or under the name as sent.
     pub(crate) fn is_among(&self, files: &ExpectedFiles) -> bool {
-        let mut names = std::iter::once(&self.path).chain(self.sent_as.get().into_iter().flatten());
+        let mut names = std::iter::once(&self.path).chain(&self.sent_as);
         names.any(|path| files.include(self.kind, path, self.length))
     }
 

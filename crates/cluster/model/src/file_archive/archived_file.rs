@@ -1,12 +1,12 @@
 //! The rows of the archive, and how long each is kept.
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
-use crate::added::{Added, OptionWith};
 use crate::files::ArrivalNotes;
 use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::runs::NamedValues;
+use crate::sparse::Sparse;
 use crate::state::State;
 use crate::transfers::{Protocol, Transfer, TransferState};
 use crate::{Destination, NameScope};
@@ -40,32 +40,17 @@ pub enum ArchivedAs {
 }
 
 /// The facts that choose a route once the transfer has left the log.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ArchivedArrival {
     pub protocol: Protocol,
     /// The client's address, or the site's name.
     pub remote: String,
-    pub(super) node: NodeId,
-    pub(super) notes: Option<Box<ArrivalNotes>>,
+    pub(crate) node: NodeId,
+    pub(crate) notes: Option<Box<ArrivalNotes>>,
     /// The failed event that the transfer had when it left the log.
-    pub(super) event: Option<EventId>,
+    pub(crate) event: Option<EventId>,
     /// The transfer counted as failed when it left the log, although it had no such event.
-    pub(super) has_other_failure: Added<bool>,
-}
-
-impl Serialize for ArchivedArrival {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { protocol, remote, node, notes, event, has_other_failure } = self;
-        (protocol, remote, node, notes, has_other_failure.stored_with(event)).serialize(serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for ArchivedArrival {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (protocol, remote, node, notes, event) = Deserialize::deserialize(deserializer)?;
-        let (event, has_other_failure) = OptionWith::split(event);
-        Ok(Self { protocol, remote, node, notes, event, has_other_failure })
-    }
+    pub(crate) has_other_failure: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -146,7 +131,7 @@ impl ArchivedFile {
     /// Whether the monthly figures counted the transfer as failed when it left the log.
     pub(crate) fn is_counted_as_failed(&self) -> bool {
         let ArchivedAs::Received(arrival) = &self.kind else { return false };
-        arrival.event.is_some() || arrival.has_other_failure.get() == Some(&true)
+        arrival.event.is_some() || arrival.has_other_failure
     }
 
     /// A new row for the transfer log, without the history of the former one. `None` for a sent file.
@@ -171,9 +156,9 @@ impl ArchivedFile {
             worker: None,
             steps: Vec::new(),
             failure: None,
-            notes: Added::default(),
-            arrival: Added::default(),
-            holds: Added::default(),
+            notes: Sparse::default(),
+            arrival: Sparse::default(),
+            holds: Vec::new(),
         };
         if let Some(kept) = &arrival.notes {
             row.arrival.change(|notes| *notes = ArrivalNotes::clone(kept));

@@ -8,7 +8,6 @@ use super::FileArchive;
 use super::archived_file::{ArchivedArrival, ArchivedAs, ArchivedDelivery, ArchivedFile};
 use super::removal::{expire, remove_file};
 use super::resending::{counter_to_repeat, settings_to_repeat, values_to_repeat};
-use crate::added::Added;
 use crate::files::{Arrival, WayIn};
 use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
@@ -55,8 +54,7 @@ impl FileArchive {
     pub(crate) fn note_eviction(&mut self, row: &Transfer, dead_letter: Option<EventId>) {
         self.change_received(row.id, |_, arrival| {
             arrival.event = dead_letter;
-            let has_other_failure = dead_letter.is_none() && row.standing().state.is_failure();
-            arrival.has_other_failure.change(|stored| *stored = has_other_failure);
+            arrival.has_other_failure = dead_letter.is_none() && row.standing().state.is_failure();
             if row.mark().is_some() || arrival.notes.is_some() {
                 arrival.notes.get_or_insert_default().undelivered = row.mark().cloned();
             }
@@ -194,14 +192,8 @@ pub(crate) fn keep_received(state: &mut State, row: &Transfer, at_ms: u64, days_
     }
     let Transfer { id, account, path, protocol, remote, length, sha256, blob, node, arrival, .. } = row.clone();
     let notes = arrival.get().cloned().map(Box::new);
-    let kind = ArchivedAs::Received(ArchivedArrival {
-        protocol,
-        remote,
-        node,
-        notes,
-        event: None,
-        has_other_failure: Added::default(),
-    });
+    let kind =
+        ArchivedAs::Received(ArchivedArrival { protocol, remote, node, notes, event: None, has_other_failure: false });
     add(
         state,
         ArchivedFile { account, path, blob, length, sha256, transfer: id, at_ms, days: days.max(days_min), kind },

@@ -1,11 +1,13 @@
 //! The ways in which a file gets a name, and what its transfer records about them. `arrivals.rs` has the reactions.
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use std::sync::Arc;
 
-use crate::added::{Added, OptionWith};
+use serde::{Deserialize, Serialize};
+
 use crate::ids::{Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::runs::{ArchiveLinks, FileFault};
+use crate::sparse::{Sparse, sparse_fields};
 use crate::state::State;
 use crate::transfers::{KnownName, NameBound, NameScope, Protocol, Transfer, TransferState, Undelivered};
 
@@ -65,8 +67,8 @@ ways_in! {
     Sample,
 }
 
-/// The transfer fields introduced with release 0.10.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+/// The circumstances of a file's arrival. The archive keeps them after the transfer has left the log.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ArrivalNotes {
     /// The name that the sender used, if it was taken and the file got a number.
     pub(crate) sent_as: Option<FilePath>,
@@ -76,29 +78,14 @@ pub struct ArrivalNotes {
     pub(crate) receivers: Vec<Receiver>,
     /// The fault of the file with which its run had failed when an operator ended it.
     pub(crate) fault: Option<FileFault>,
-    pub(crate) provenance: Added<Provenance>,
-    pub(crate) login: Added<Option<AccountName>>,
-    pub(crate) archive_links: Added<ArchiveLinks>,
+    pub(crate) provenance: Option<Arc<Provenance>>,
+    pub(crate) login: Option<AccountName>,
+    pub(crate) archive_links: Sparse<ArchiveLinks>,
 }
 
-impl Serialize for ArrivalNotes {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { sent_as, kept_bytes, undelivered, receivers, fault, provenance, login, archive_links } = self;
-        let undelivered = archive_links.stored_with(undelivered);
-        (provenance.stored_with(sent_as), kept_bytes, undelivered, receivers, login.stored_with(fault))
-            .serialize(serializer)
-    }
-}
+const _: () = assert!(size_of::<ArrivalNotes>() <= 120);
 
-impl<'de> Deserialize<'de> for ArrivalNotes {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (sent_as, kept_bytes, undelivered, receivers, fault) = Deserialize::deserialize(deserializer)?;
-        let (sent_as, provenance) = OptionWith::split(sent_as);
-        let (undelivered, archive_links) = OptionWith::split(undelivered);
-        let (fault, login) = OptionWith::split(fault);
-        Ok(Self { sent_as, kept_bytes, undelivered, receivers, fault, provenance, login, archive_links })
-    }
-}
+sparse_fields!(ArrivalNotes);
 
 /// The origin of a transfer that a `publish` step has begun for its receiver.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -125,22 +112,22 @@ pub struct Receiver {
 impl Transfer {
     /// The name that the sender used. Routes and expectations match this name.
     pub fn sent_as(&self) -> &FilePath {
-        self.arrival.get().and_then(|notes| notes.sent_as.as_ref()).unwrap_or(&self.path)
+        self.arrival.sent_as.as_ref().unwrap_or(&self.path)
     }
 
     /// The further login that has sent the file. `None` for the account's first login, and for the cluster itself.
     pub fn login(&self) -> Option<&AccountName> {
-        self.arrival.get()?.login.get()?.as_ref()
+        self.arrival.login.as_ref()
     }
 
     /// The bytes that this transfer brought: fewer than `length` after an append. Rows from before release 0.10 report the whole length.
     pub fn brought_bytes(&self) -> u64 {
-        self.length.saturating_sub(self.arrival.get().map_or(0, |notes| notes.kept_bytes))
+        self.length.saturating_sub(self.arrival.kept_bytes)
     }
 
     /// The other accounts that have received the file, oldest first.
     pub fn receivers(&self) -> &[Receiver] {
-        self.arrival.get().map_or(&[], |notes| &notes.receivers)
+        &self.arrival.receivers
     }
 
     /// The sender's transfer, if a `publish` step has begun this one. Both have the same contents, unless a step has changed them.
@@ -150,7 +137,7 @@ impl Transfer {
 
     /// The transfer whose run has begun this one: the sender's, or that of the archive.
     pub fn source(&self) -> Option<TransferId> {
-        Some(self.arrival.get()?.provenance.get()?.transfer)
+        Some(self.arrival.provenance.as_ref()?.transfer)
     }
 
     /// Whether the file is for the partner, rather than from it: an administrator has put it there, or the old server has made it.
@@ -159,7 +146,7 @@ impl Transfer {
     }
 
     pub(crate) fn publishing_runs(&self) -> &[(AccountName, u64)] {
-        self.arrival.get().and_then(|notes| notes.provenance.get()).map_or(&[], |provenance| &provenance.runs)
+        self.arrival.provenance.as_ref().map_or(&[], |provenance| &provenance.runs)
     }
 
     /// Whether the contents came with this transfer. Only such a row can be found by its contents.
@@ -169,7 +156,7 @@ impl Transfer {
 
     /// The fault that the partner was told of, after the failed run has been discarded.
     pub fn last_fault(&self) -> Option<FileFault> {
-        self.arrival.get()?.fault.filter(|_| self.state == TransferState::FailedSubtransmission)
+        self.arrival.fault.filter(|_| self.state == TransferState::FailedSubtransmission)
     }
 
     /// Whether the list is full, so that a receiver may have been dropped.
@@ -199,9 +186,9 @@ impl Transfer {
             worker: None,
             steps: Vec::new(),
             failure: None,
-            notes: Added::default(),
-            arrival: Added::default(),
-            holds: Added::default(),
+            notes: Sparse::default(),
+            arrival: Sparse::default(),
+            holds: Vec::new(),
         };
         let is_own = |name: &&KnownName| matches!(&name.place, NameScope::Account(owner) if *owner == receiver.account);
         row.add_names(&self.names().iter().filter(is_own).cloned().collect::<Vec<_>>(), NameBound::OF_STEPS);

@@ -174,13 +174,14 @@ fn tell_receiver(state: &mut State, arrival: &Arrival<'_>) {
             protocol: Protocol::Fetch,
             remote: String::new(),
             path: receiver.path.to_string(),
-            target: Some(file.to_target()),
+            target: None,
             bytes: receiver.length,
             fetched: None,
             failure: None,
             at_ms: receiver.at_ms,
-            login: crate::Added::default(),
-            client: crate::Added::default(),
+            login: None,
+            client: None,
+            file: Some(Box::new(file.recorded())),
         },
     );
     tracking::forget_activity(state, 2);

@@ -93,8 +93,9 @@ pub(crate) fn expire_files(state: &mut State) -> Result<Outcome, Rejection> {
                 fetched: None,
                 failure: None,
                 at_ms: now_ms,
-                login: crate::Added::default(),
-                client: crate::Added::default(),
+                login: None,
+                client: None,
+                file: None,
             });
         }
     }

@@ -9,13 +9,13 @@ use super::folder::Entry;
 use super::implied_folders::occupant;
 use super::shared_folder::OwnedPath;
 use super::temporary_names::temporary_names;
-use crate::added::Added;
 use crate::contents::{self, BlobRecord};
 use crate::ids::{EventId, NodeId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath, IntegrationName};
 use crate::outcome::{Outcome, Rejection};
 use crate::queue::{self, EventEnd, EventState};
 use crate::routes::{self, RouteInput, RoutePlan, Routing};
+use crate::sparse::Sparse;
 use crate::state::State;
 use crate::transfers::{self, NameBound, Transfer, TransferState, Undelivered};
 use crate::{
@@ -199,7 +199,7 @@ pub(crate) fn record_file(state: &mut State, command: &FileStored, target: FileT
     }
     state.partners.note_session_use(login.as_ref().unwrap_or(account), command.protocol, *now_ms);
     if login.is_some() {
-        row.arrival.change(|notes| notes.login.change(|stored| *stored = login));
+        row.arrival.change(|notes| notes.login = login);
     }
     let is_block = matches!(command.condition, PutCondition::Block(_));
     let previous_block = former.as_ref().filter(|_| is_block && way == WayIn::Append);
@@ -432,8 +432,8 @@ fn new_transfer(command: &FileStored, id: TransferId, replicas: Vec<NodeId>) -> 
         worker: None,
         steps: Vec::new(),
         failure: None,
-        notes: Added::default(),
-        arrival: Added::default(),
-        holds: Added::default(),
+        notes: Sparse::default(),
+        arrival: Sparse::default(),
+        holds: Vec::new(),
     }
 }

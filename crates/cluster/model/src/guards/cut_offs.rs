@@ -11,7 +11,7 @@ use crate::state::State;
 /// A delivery with an unknown outcome is settled first, because nobody could decide about its file.
 pub(crate) fn missed_cut_off(state: &State, event: &EventRecord, step: u32, now_ms: u64) -> Option<u64> {
     let runs = &state.runs;
-    let cut_offs = &runs.run_notes(event.id)?.additions.get()?.cut_offs_ms;
+    let cut_offs = &runs.run_notes(event.id)?.cut_offs_ms;
     let missed_ms = cut_offs.iter().copied().filter(|at_ms| *at_ms <= now_ms).max()?;
     let delivers = event.route.steps.get(step as usize).is_some_and(Step::passes_file_on);
     let known = runs.deliveries(event.id, step);
@@ -25,7 +25,7 @@ pub(crate) fn missed_cut_off(state: &State, event: &EventRecord, step: u32, now_
 pub(crate) fn hold_after_cut_off(state: &mut State, event: &EventRecord, step: u32, now_ms: u64) {
     let Some(missed_ms) = missed_cut_off(state, event, step, now_ms) else { return };
     state.runs.change_notes(event.id, |notes| {
-        notes.additions.change(|added| added.cut_offs_ms.retain(|at_ms| *at_ms > missed_ms));
+        notes.cut_offs_ms.change(|all| all.retain(|at_ms| *at_ms > missed_ms));
     });
     let mut reason = format!("step {} had not finished by the cut-off at {}", step + 1, in_utc(missed_ms));
     let delivered = state.runs.deliveries(event.id, step).delivered().count();

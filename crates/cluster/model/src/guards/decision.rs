@@ -281,7 +281,7 @@ pub(crate) fn decide(state: &mut State, event: &EventRecord, step: u32, check: &
         super::successor::wake_successor(state, event, step);
     }
     if let Some(at_ms) = check.cut_off_ms {
-        state.runs.change_notes(event.id, |notes| notes.additions.change(|added| added.cut_offs_ms.push(at_ms)));
+        state.runs.change_notes(event.id, |notes| notes.cut_offs_ms.change(|all| all.push(at_ms)));
     }
     let kept_until_ms = if verdict.files.is_empty() { 0 } else { now_ms.saturating_add(period_ms) };
     if check.compares_contents && !verdict.files.is_empty() && gate::is_active(state) {

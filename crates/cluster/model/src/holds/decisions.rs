@@ -246,8 +246,8 @@ pub(crate) fn reject(
     by: Option<Author<'_>>,
 ) -> Result<(), Rejection> {
     let decision = decision_about(state, event, request, position, by)?;
-    let added = state.runs.run_notes(event.id).and_then(|notes| notes.additions.get());
-    let repeats_processed = added.is_some_and(|added| added.repeats_processed);
+    let notes = state.runs.run_notes(event.id);
+    let repeats_processed = notes.is_some_and(|notes| notes.repeats_processed);
     // A processed file whose route only checks it may still wait for its schedule.
     let is_repetition = event.is_resend() || (repeats_processed && passing_steps(&event.route.steps).next().is_some());
     let reason = record(state, event, &decision).map(|hold| hold.reason).unwrap_or_default();

@@ -81,23 +81,23 @@ impl HoldDecision {
 impl Runs {
     /// The open hold of a run. It exists from the step's command on, shortly before the event becomes [held](crate::EventState::Held).
     pub fn hold(&self, event: EventId) -> Option<&Hold> {
-        self.run_notes(event)?.additions.get()?.hold.as_ref()
+        self.run_notes(event)?.hold.as_deref()
     }
 
     pub(crate) fn set_hold(&mut self, event: EventId, hold: Option<Hold>) {
-        self.change_notes(event, |notes| notes.additions.change(|added| added.hold = hold));
+        self.change_notes(event, |notes| notes.hold = hold.map(Box::new));
     }
 }
 
 impl Transfer {
     /// The holds of the runs that have worked on the file, oldest first.
     pub fn holds(&self) -> &[Hold] {
-        self.holds.get().map_or(&[], Vec::as_slice)
+        &self.holds
     }
 
     /// The hold for which the file's [standing](Transfer::standing) is [`TransferState::Held`].
     pub fn open_hold(&self) -> Option<&Hold> {
-        let latest_first = self.holds.get()?.iter().rev();
+        let latest_first = (!self.holds.is_empty()).then(|| self.holds.iter().rev())?;
         let standing = self.standing();
         let mut of_run = latest_first.filter(|_| standing.state == TransferState::Held);
         of_run.find(|hold| Some(hold.event) == standing.event && hold.attempt != Hold::WITHDRAWAL_ATTEMPT)
@@ -105,7 +105,7 @@ impl Transfer {
 
     /// Whether a run holds the file, even if the standing shows a worse state of another run.
     pub fn is_held(&self) -> bool {
-        let mut runs = self.notes.get().into_iter().flat_map(|notes| &notes.runs);
+        let mut runs = self.notes.runs.iter();
         self.state == TransferState::Held || runs.any(|run| run.state == TransferState::Held)
     }
 
@@ -119,23 +119,21 @@ impl Transfer {
     }
 
     pub(crate) fn has_withdrawal(&self) -> bool {
-        self.holds.get().is_some_and(|holds| holds.iter().any(|hold| hold.attempt == Hold::WITHDRAWAL_ATTEMPT))
+        self.holds.iter().any(|hold| hold.attempt == Hold::WITHDRAWAL_ATTEMPT)
     }
 
     /// The audit log keeps the decision.
     pub(crate) fn forget_withdrawal(&mut self) {
-        self.holds.change(|holds| holds.retain(|hold| hold.attempt != Hold::WITHDRAWAL_ATTEMPT));
+        self.holds.retain(|hold| hold.attempt != Hold::WITHDRAWAL_ATTEMPT);
     }
 
     /// Adds a hold, or its decision. A decision is never replaced.
     pub(crate) fn note_hold(&mut self, hold: &Hold) {
-        self.holds.change(|holds| {
-            match holds.iter_mut().find(|known| (known.event, known.attempt) == (hold.event, hold.attempt)) {
-                Some(known) if known.decision.is_some() => {}
-                Some(known) => known.clone_from(hold),
-                None => holds.push(hold.clone()),
-            }
-            holds.drain(..holds.len().saturating_sub(RECORDED_MAX));
-        });
+        match self.holds.iter_mut().find(|known| (known.event, known.attempt) == (hold.event, hold.attempt)) {
+            Some(known) if known.decision.is_some() => {}
+            Some(known) => known.clone_from(hold),
+            None => self.holds.push(hold.clone()),
+        }
+        self.holds.drain(..self.holds.len().saturating_sub(RECORDED_MAX));
     }
 }

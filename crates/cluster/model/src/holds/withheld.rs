@@ -16,7 +16,7 @@ fn checks(route: &Route) -> Vec<&Step> {
 /// The route whose checks a failed file has not passed. Its event may have been discarded or cancelled, which needs no approval.
 fn unpassed_route<'a>(state: &'a State, row: &'a Transfer) -> Option<&'a Route> {
     // The run of another upload may have waited for this file.
-    let mut runs = row.notes.get().into_iter().flat_map(|notes| &notes.runs);
+    let mut runs = row.notes.runs.iter();
     if !row.state.is_failure() && !runs.any(|run| run.state.is_failure() && run.route.1 == EventKind::FILE_RECEIVED) {
         return None;
     }

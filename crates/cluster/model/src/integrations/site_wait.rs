@@ -85,7 +85,7 @@ impl SiteLines {
 
 impl EventRecord {
     pub fn site_wait(&self) -> Option<&SiteWait> {
-        self.options.as_ref()?.site_wait.get()?.as_ref()
+        self.options.as_ref()?.site_wait.as_deref()
     }
 
     /// The event's mark, if the event is waiting in a site's line.
@@ -94,7 +94,10 @@ impl EventRecord {
     }
 
     pub(crate) fn change_site_wait(&mut self, change: impl FnOnce(&mut Option<SiteWait>)) {
-        self.options.get_or_insert_default().site_wait.change(change);
+        let options = self.options.get_or_insert_default();
+        let mut wait = options.site_wait.take().map(|wait| *wait);
+        change(&mut wait);
+        options.site_wait = wait.map(Box::new);
         self.options.take_if(|options| **options == EventOptions::default());
     }
 

@@ -9,6 +9,7 @@
 //! | `routes` | routes, and the twin variants of their steps |
 //! | `integrations` | integrations |
 //! | `commands` | the commands that carry these rows, and the twins of commands |
+//! | `rows` | the layouts of transfers, runs, activity and other numerous rows, which every release writes |
 //! | `rules` | the questions that `apply` asks when it replays a log from before release 0.10 |
 //! | `parameter_areas` | how four eyes sorts parameters without their declarations |
 //! | `raising` | the commands that raise such formats |
@@ -23,6 +24,7 @@ mod people;
 mod raising;
 mod request_values;
 mod routes;
+mod rows;
 mod rules;
 pub(crate) mod snapshots;
 
@@ -42,6 +44,7 @@ pub(crate) use parameter_areas::undeclared_area;
 pub use raising::SnapshotHead;
 pub(crate) use raising::unrecorded_formats;
 pub(crate) use request_values::{OldValues, changed_values_in_words};
+pub(crate) use rows::{OptionWith, packed_bytes};
 pub(crate) use rules::{
     attempts_since_ms, checks_references, compares_keyholders, describes_changes, ends_sessions_with_factor,
     has_arrivals, has_automation, has_folders, has_full_records, has_grants, has_implied_folders, has_limits,

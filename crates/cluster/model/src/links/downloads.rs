@@ -1,46 +1,17 @@
 //! Counts the downloads through a link. A download that was resumed, or fetched in ranges, is complete once every byte has been sent.
 
 use super::link::{LinkSubject, LinkedFile};
-use crate::grants::GrantId;
 use crate::state::State;
-use crate::tracking::{Activity, ActivityKind};
+use crate::tracking::{Activity, ActivityKind, LinkDownload};
 use crate::transfers::Protocol;
 
 /// The separate ranges that a file remembers. A further one is not counted.
 const RANGES_MAX: usize = 16;
-const OF_STAFF: &str = "staff";
-const OF_PARTNER: &str = "partner";
-
-/// The link behind a download. It follows the [`DownloadedFile`](crate::DownloadedFile) in [`Activity::target`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct LinkDownload {
-    pub grant: GrantId,
-    /// The file's position in the link.
-    pub position: usize,
-    /// The offset of the first byte that was sent.
-    pub start: u64,
-    /// An administrator or a route has made the link.
-    pub is_of_staff: bool,
-}
-
-impl LinkDownload {
-    /// The text to append to the row's target.
-    pub fn to_words(self) -> String {
-        let maker = if self.is_of_staff { OF_STAFF } else { OF_PARTNER };
-        format!(" {} {} {} {maker}", self.grant.0, self.position, self.start)
-    }
-}
 
 impl Activity {
     pub fn link_download(&self) -> Option<LinkDownload> {
         let is_of_link = self.protocol == Protocol::Link && self.kind == ActivityKind::Download;
-        let mut words = self.target.as_deref().filter(|_| is_of_link)?.split(' ').skip(3);
-        Some(LinkDownload {
-            grant: GrantId(words.next()?.parse().ok()?),
-            position: words.next()?.parse().ok()?,
-            start: words.next()?.parse().ok()?,
-            is_of_staff: words.next()? != OF_PARTNER,
-        })
+        self.file.as_ref().filter(|_| is_of_link)?.link
     }
 
     /// Whether the row is hidden from the partner: its recipient, and the name of a step's result, are our own matters.
@@ -72,12 +43,13 @@ impl LinkedFile {
 
 /// Marks the row as a complete download if it brings the last missing bytes of its file.
 pub(crate) fn note_download(state: &mut State, row: &mut Activity) {
-    let Some(LinkDownload { grant, position, start, .. }) = row.link_download() else { return };
+    let Some(LinkDownload { grant, position, .. }) = row.link_download() else { return };
+    let sent = row.sent_range();
     let mut completed = None;
     state.grants.update(grant, |grant| {
         if let Some(LinkSubject::Files(files)) = grant.link_subject_mut()
             && let Some(one) = files.get_mut(position)
-            && one.note_sent(start, start.saturating_add(row.bytes))
+            && one.note_sent(sent.start, sent.end)
         {
             completed = Some(one.file.blob);
         }

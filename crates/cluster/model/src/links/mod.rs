@@ -19,7 +19,6 @@ mod uploads;
 mod withdrawal;
 
 pub use access::{check_download, check_open, check_upload, is_enabled, may_make, obstacle};
-pub use downloads::LinkDownload;
 pub(crate) use downloads::note_download;
 pub use link::{FileRequest, Link, LinkMaker, LinkPolicy, LinkSubject, LinkedFile};
 pub use making::{LinkTerms, NewLink, NewLinkSubject, lifetime_max_ms, upload_bytes_max};

@@ -42,7 +42,7 @@ pub(crate) fn store_requested(state: &mut State, id: GrantId, file: &FileStored)
 }
 
 fn has_failed_scan(row: &Transfer) -> bool {
-    row.notes.get().is_some_and(|notes| notes.quarantined > 0) || (row.state.is_failure() && !row.is_scanned())
+    row.notes.quarantined > 0 || (row.state.is_failure() && !row.is_scanned())
 }
 
 /// The number of a request's files that have not passed their scan.

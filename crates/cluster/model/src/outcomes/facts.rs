@@ -221,7 +221,7 @@ pub(crate) fn note_end(state: &mut State, event: &EventRecord, end: EventEnd, fa
 
     let may_have_left =
         if is_completed { !deliveries(state, event).is_empty() } else { may_have_delivered(state, event) };
-    let fault = state.runs.run_notes(event.id).and_then(|notes| *notes.fault.get()?);
+    let fault = state.runs.run_notes(event.id).and_then(|notes| notes.fault);
     for file in watched {
         change(state, &event.account, file, |state, row| {
             row.work.runs.remove(&event.id);

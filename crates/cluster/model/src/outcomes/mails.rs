@@ -65,7 +65,7 @@ pub fn reported_transfers(state: &State, event: &EventRecord) -> Vec<TransferId>
 /// No row has followed the file so far, so earlier deliveries are assumed unless its transfer rules them out.
 fn may_have_left_before(state: &State, run: &EventRecord, file: TransferId) -> bool {
     let Some(transfer) = state.transfer(file) else { return true };
-    let added = state.runs.run_notes(run.id).and_then(|notes| notes.additions.get());
+    let notes = state.runs.run_notes(run.id);
     let has_report = transfer.steps.iter().any(|report| match report.kind.as_str() {
         "webhook" | "command" => true,
         "send" | "publish" | "share" => matches!(report.result, StepResult::Succeeded { .. }),
@@ -75,7 +75,7 @@ fn may_have_left_before(state: &State, run: &EventRecord, file: TransferId) -> b
         || run.file().is_none()
         || !transfer.receivers().is_empty()
         || run.route.steps.iter().take(state.runs.open_step(run) as usize + 1).any(Step::has_several_destinations)
-        || added.is_some_and(|added| added.repeats_processed)
+        || notes.is_some_and(|notes| notes.repeats_processed)
         || (state.runs.run_failure(run.id).is_some() && has_fallback(run))
 }
 

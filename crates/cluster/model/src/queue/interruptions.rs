@@ -16,14 +16,14 @@ const HARMLESS_REPETITIONS_MIN: u64 = 100;
 impl EventRecord {
     /// How often a running node has interrupted the current step.
     pub fn interruptions(&self) -> u32 {
-        let counted = self.options.as_ref().and_then(|options| options.interruptions.get());
-        counted.filter(|(step, _)| *step == self.next_step).map_or(0, |(_, count)| *count)
+        let counted = self.options.as_ref().map(|options| options.interruptions);
+        counted.filter(|(step, _)| *step == self.next_step).map_or(0, |(_, count)| count)
     }
 
     pub(super) fn set_interruptions(&mut self, count: u32) {
         let counted = if count == 0 { (0, 0) } else { (self.next_step, count) };
-        if count > 0 || self.options.as_ref().is_some_and(|options| options.interruptions.get().is_some()) {
-            self.options.get_or_insert_default().interruptions.change(|stored| *stored = counted);
+        if count > 0 || self.options.as_ref().is_some_and(|options| options.interruptions != (0, 0)) {
+            self.options.get_or_insert_default().interruptions = counted;
             self.options.take_if(|options| **options == EventOptions::default());
         }
     }

@@ -66,7 +66,7 @@ pub(super) fn resubmit_transfer(
     gate::note_resubmission(state, id, &route);
     let event = announce_file(state, &row.account, file, (node, None), route, &lane);
     if was_processed && may_be_held {
-        state.runs.change_notes(event, |notes| notes.additions.change(|added| added.repeats_processed = true));
+        state.runs.change_notes(event, |notes| notes.repeats_processed = true);
     }
     state.transfers.change(id, |row| {
         row.state = TransferState::InProgress;

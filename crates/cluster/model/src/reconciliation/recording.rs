@@ -135,7 +135,7 @@ impl Fact {
 
 impl Transfer {
     pub(super) fn facts(&self) -> &[Fact] {
-        self.notes.get().map_or(&[], |notes| &notes.facts)
+        &self.notes.facts
     }
 
     pub(crate) fn last_fact_ms(&self) -> Option<u64> {

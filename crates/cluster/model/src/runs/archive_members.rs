@@ -51,7 +51,7 @@ impl Step {
 
 impl Transfer {
     pub(crate) fn archive_links(&self) -> Option<&ArchiveLinks> {
-        self.arrival.get()?.archive_links.get()
+        self.arrival.archive_links.get()
     }
 
     /// The transfer of the archive in which the file has come.
@@ -160,7 +160,7 @@ fn begin_member(
     }
     routes::check_plan(state, &plan)?;
     let provenance = provenance_of(state, event, one.file.transfer, (account, &input))?;
-    row.arrival.change(|notes| notes.provenance.change(|stored| *stored = provenance));
+    row.arrival.change(|notes| notes.provenance = Some(provenance.into()));
 
     one.file.transfer = record.transfer;
     let now_ms = record.arrived_ms;
@@ -170,7 +170,7 @@ fn begin_member(
     // A cut-off that has passed has held the archive, and a person has released it.
     let ahead: Vec<u64> = state.runs.cut_offs_ms(event.id).iter().copied().filter(|at_ms| *at_ms > now_ms).collect();
     if let Some(started) = started.filter(|_| !ahead.is_empty()) {
-        state.runs.change_notes(started, |notes| notes.additions.change(|added| added.cut_offs_ms = ahead));
+        state.runs.change_notes(started, |notes| notes.cut_offs_ms.change(|all| *all = ahead));
     }
     Ok(one)
 }
@@ -192,7 +192,7 @@ fn transfer_of_member(
         row.protocol = archive.protocol;
         row.remote.clone_from(&archive.remote);
         row.started_ms = archive.archive_arrival_ms().unwrap_or(archive.stored_ms);
-        row.arrival.change(|notes| notes.login.change(|login| *login = archive.login().cloned()));
+        row.arrival.change(|notes| notes.login = archive.login().cloned());
     }
     row
 }

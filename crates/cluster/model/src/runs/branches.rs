@@ -67,7 +67,7 @@ impl Branches {
 
 impl Runs {
     fn branches(&self, event: EventId) -> Option<&Branches> {
-        self.run_notes(event)?.additions.get()?.branches.as_ref()
+        self.run_notes(event)?.branches.as_deref()
     }
 
     /// The deliveries of the step at which the event stands, or at which it has failed.
@@ -77,7 +77,7 @@ impl Runs {
     }
 
     pub(super) fn set_branches(&mut self, event: EventId, branches: Option<Branches>) {
-        self.change_notes(event, |notes| notes.additions.change(|added| added.branches = branches));
+        self.change_notes(event, |notes| notes.branches = branches.map(Box::new));
     }
 
     pub fn branch_progress(&self, event: EventId, step: u32) -> BranchProgress {
@@ -141,9 +141,13 @@ pub(super) fn start_deliveries(state: &mut State, run: &EventRecord, step: u32) 
     let carried: BTreeSet<_> = own.into_iter().flat_map(|id| transfers::carried_by(state, run.id, id)).collect();
     let mut inherited = RunNotes { transfers: carried, ..RunNotes::default() };
     if let Some(notes) = state.runs.run_notes(run.id) {
-        (inherited.merged, inherited.additions) = (notes.merged.clone(), notes.additions.clone());
+        inherited.merged.clone_from(&notes.merged);
+        inherited.unmet_conditions.clone_from(&notes.unmet_conditions);
+        inherited.hold.clone_from(&notes.hold);
+        inherited.cut_offs_ms.clone_from(&notes.cut_offs_ms);
+        inherited.repeats_processed = notes.repeats_processed;
     }
-    inherited.additions.change(|added| (added.values, added.branches) = (Some(state.runs.values_of(run)), None));
+    inherited.values = Some(Box::new(state.runs.values_of(run)));
     let first_number = state.runs.step_progress(run.id, step).first_number;
     let most = (state.limits.run_files / files.len().max(inherited.transfers.len()).max(1)).max(1);
     for (destination, single) in destinations.into_iter().skip(branches.started.len()).take(most) {
@@ -309,10 +313,10 @@ fn settle(state: &mut State, id: EventId) {
 /// Ends a run some of whose deliveries were given up.
 fn end_without(state: &mut State, id: EventId, branches: &Branches) {
     let Some(run) = state.queue.events().get(&id).cloned() else { return };
-    let added = state.runs.run_notes(id).and_then(|notes| notes.additions.get());
+    let notes = state.runs.run_notes(id);
     let is_unwanted = branches.given_up().any(|branch| branch.end == Some(EventEnd::Cancelled));
     // A file stays processed if only its repetition was rejected.
-    if is_unwanted && added.is_some_and(|added| added.repeats_processed) && crate::gate::is_active(state) {
+    if is_unwanted && notes.is_some_and(|notes| notes.repeats_processed) && crate::gate::is_active(state) {
         transfers::spread_success(state, &run);
         return queue::finish_event(state, id, EventEnd::Cancelled, None);
     }

@@ -36,7 +36,7 @@ impl Runs {
         if self.deliveries(event, step).in_doubt().next().is_some() {
             return Err(Rejection::ConditionFailed);
         }
-        self.update_run(event, |run| run.upload_generation.change(|stored| *stored = generation));
+        self.update_run(event, |run| run.upload_generation = generation);
         Ok(())
     }
 

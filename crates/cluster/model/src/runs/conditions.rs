@@ -41,7 +41,7 @@ pub fn skips_every_delivery(steps: &[Step], is_skipped: impl Fn(usize) -> bool) 
 
 impl Runs {
     fn unmet_conditions(&self, event: &EventRecord) -> &[u32] {
-        self.run_notes(event.id).and_then(|notes| notes.additions.get()).map_or(&[], |added| &added.unmet_conditions)
+        self.run_notes(event.id).map_or(&[], |notes| &notes.unmet_conditions)
     }
 
     /// Whether the `when` that governs the step was not met.
@@ -61,7 +61,7 @@ impl Runs {
             return Err(Rejection::ConditionFailed);
         }
         if !self.unmet_conditions(event).contains(&step) {
-            self.change_notes(event.id, |notes| notes.additions.change(|added| added.unmet_conditions.push(step)));
+            self.change_notes(event.id, |notes| notes.unmet_conditions.change(|all| all.push(step)));
         }
         Ok(())
     }

@@ -77,9 +77,9 @@ impl Runs {
     /// Records the fault with which a run is about to fail, or with `None` forgets it for another attempt.
     pub(crate) fn set_file_fault(&mut self, event: EventId, fault: Option<FileFault>) {
         let known = self.rows.get(&event);
-        if known.and_then(|run| *run.notes.get()?.fault.get()?) != fault {
+        if known.and_then(|run| run.notes.fault) != fault {
             let mut run = known.cloned().unwrap_or_default();
-            run.notes.change(|notes| notes.fault.change(|stored| *stored = fault));
+            run.notes.change(|notes| notes.fault = fault);
             self.rows.insert(event, run);
         }
     }
@@ -90,7 +90,7 @@ pub fn file_fault(state: &State, event: EventId) -> Option<FileFault> {
     let run = state.runs.rows.get(&event)?;
     let has_failed =
         run.failure.is_some() || matches!(state.queue.events().get(&event)?.state, EventState::Dead { .. });
-    run.notes.get()?.fault.get().copied().flatten().filter(|_| has_failed)
+    run.notes.fault.filter(|_| has_failed)
 }
 
 /// Whether an earlier step has delivered a file of a run that fails at the step `index`. A replacement would then arrive twice.

@@ -55,7 +55,7 @@ pub(crate) use archive_members::ArchiveLinks;
 pub(crate) use branch_operations::act_on_deliveries;
 pub use branches::{BranchProgress, is_side_delivery};
 pub(crate) use branches::{
-    await_deliveries, await_failed_deliveries, drop_held_fallback, note_dead_letter, note_end_of_delivery,
+    Branches, await_deliveries, await_failed_deliveries, drop_held_fallback, note_dead_letter, note_end_of_delivery,
 };
 pub(crate) use changes::{begin_failure_branch, end_failure_branch, reserve};
 pub use command::{ChangeRun, PublishFile, RunCommand};
@@ -77,8 +77,8 @@ pub(crate) use reservations::{
     are_selections_indexed, contents_selected_by_others, note_selection, reserved_by_others,
 };
 pub(crate) use results::drop_results;
-pub(crate) use run::RouteRun;
 pub use run::{DOWNLOADS_MAX, Inputs, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, StepProgress, WorkFile};
+pub(crate) use run::{RouteRun, RunNotes};
 pub use test_runs::TestSubject;
 pub use values::{NamedValues, RunValues};
 pub(crate) use work_area::RunPlacements;
@@ -151,7 +151,7 @@ impl Runs {
 
     pub(crate) fn end_cut_offs(&mut self, by: Correction) {
         self.rows.change_all(|run| {
-            run.notes.change(|notes| notes.additions.change(|added| by.end_cut_offs(&mut added.cut_offs_ms)));
+            run.notes.change(|notes| notes.cut_offs_ms.change(|all| by.end_cut_offs(all)));
         });
     }
 
@@ -159,8 +159,7 @@ impl Runs {
         self.watches.change_all(|row| row.redate(by));
         self.fetched.change_all(|row| by.redate(&mut row.since_ms));
         self.rows.change_all(|run| {
-            run.notes
-                .change(|notes| notes.additions.change(|added| added.hold.iter_mut().for_each(|hold| hold.redate(by))));
+            run.notes.change(|notes| notes.hold.iter_mut().for_each(|hold| hold.redate(by)));
         });
     }
 }

@@ -8,13 +8,13 @@ use super::deliveries::{DELIVERIES_MAX, DeliveryState, report_deliveries};
 use super::run::WorkFile;
 use super::work_area_changes::remember_publication;
 use super::work_files::{Naming, check_run_paths, choose_name, record_of};
-use crate::added::Added;
 use crate::files::{self, Arrival, FileRecord, Provenance, WayIn};
 use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath, GroupName};
 use crate::outcome::Rejection;
 use crate::queue::{self, EventRecord, EventState, FileSubject};
 use crate::routes::{self, ActionKind, RouteInput, Routing, Step};
+use crate::sparse::Sparse;
 use crate::state::State;
 use crate::transfers::{self, Protocol, Transfer, TransferState};
 use crate::{FormerAccount, PublishLoop, TooManyFiles, TooManyPublications};
@@ -131,7 +131,7 @@ fn publish_one(
         let sent_as = (one.file.path != *path).then(|| path.clone());
         row.arrival.change(|notes| {
             notes.sent_as = sent_as;
-            notes.provenance.change(|stored| *stored = provenance);
+            notes.provenance = Some(provenance.into());
         });
         routing = Routing::NewTransfer { row, plan, not_before_ms: None };
     }
@@ -206,8 +206,8 @@ pub(super) fn transfer_of_receiver(
         worker: None,
         steps: Vec::new(),
         failure: None,
-        notes: Added::default(),
-        arrival: Added::default(),
-        holds: Added::default(),
+        notes: Sparse::default(),
+        arrival: Sparse::default(),
+        holds: Vec::new(),
     }
 }

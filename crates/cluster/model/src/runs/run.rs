@@ -4,16 +4,16 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 use super::Runs;
-use crate::added::{Added, OptionWith};
 use crate::command::EncodedCommand;
 use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId};
 use crate::legacy::LegacyRunChange;
 use crate::names::{AccountName, FilePath};
 use crate::numbered::{numbered, serde_by_number};
 use crate::queue::{EventRecord, FileSubject, StepReport};
+use crate::sparse::{Sparse, sparse_fields};
 
 /// The maximum number of files per run. A single command has to list them all.
 pub const RUN_FILES_MAX: usize = 10_000;
@@ -48,19 +48,21 @@ pub struct RunFailure {
     pub attempt: u32,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct RouteRun {
     pub(crate) progress: StepProgress,
     pub(crate) failure: Option<RunFailure>,
     /// Selected files stay reserved even after results have replaced them in the run.
     pub(crate) selected: std::sync::Arc<Vec<(FilePath, BlobId)>>,
-    pub(crate) notes: Added<RunNotes>,
+    pub(crate) notes: Sparse<RunNotes>,
     /// See [`Runs::upload_generation`](crate::Runs::upload_generation).
-    pub(crate) upload_generation: Added<u32>,
+    pub(crate) upload_generation: u32,
 }
 
-/// The run fields introduced with release 0.9.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+const _: () = assert!(size_of::<RouteRun>() <= 120);
+
+/// The parts of a run's state that simple routes do not need.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct RunNotes {
     /// The transfers of all selected files, including those that results have replaced.
     pub(crate) transfers: BTreeSet<TransferId>,
@@ -73,64 +75,26 @@ pub(crate) struct RunNotes {
     /// Spare reports for the steps that the current attempt has completed.
     pub(crate) unreported: Vec<StepReport>,
     /// See [`file_fault`](crate::runs::file_fault).
-    pub(crate) fault: Added<Option<crate::FileFault>>,
+    pub(crate) fault: Option<crate::FileFault>,
     /// The transfers that each step has selected, if the route works on several sets of files.
-    pub(crate) selections: Added<Vec<(u32, BTreeSet<TransferId>)>>,
-    pub(crate) additions: Added<RunAdditions>,
-}
-
-/// The run fields introduced with release 0.10.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct RunAdditions {
+    pub(crate) selections: Sparse<Vec<(u32, BTreeSet<TransferId>)>>,
     /// `None` while the values follow from the event.
-    pub(crate) values: Option<crate::RunValues>,
+    pub(crate) values: Option<Box<crate::RunValues>>,
     /// The positions of the `when` steps whose conditions the files have not met.
-    pub(crate) unmet_conditions: Vec<u32>,
+    pub(crate) unmet_conditions: Sparse<Vec<u32>>,
     /// See [`Runs::hold`](crate::Runs::hold).
-    pub(crate) hold: Option<crate::Hold>,
+    pub(crate) hold: Option<Box<crate::Hold>>,
     /// The deliveries of the last step with several destinations.
-    pub(crate) branches: Option<super::branches::Branches>,
+    pub(crate) branches: Option<Box<super::Branches>>,
     /// The cut-offs that were still ahead when their guards ran.
-    pub(crate) cut_offs_ms: Vec<u64>,
+    pub(crate) cut_offs_ms: Sparse<Vec<u64>>,
     /// The run repeats a transfer that had been processed.
     pub(crate) repeats_processed: bool,
 }
 
-impl Serialize for RunNotes {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { additions, transfers, merged, row, reason, unreported, fault, selections } = self;
-        let merged = additions.stored_with(merged);
-        (transfers, merged, fault.stored_with(row), selections.stored_with(reason), unreported).serialize(serializer)
-    }
-}
+const _: () = assert!(size_of::<RunNotes>() <= 184);
 
-impl<'de> Deserialize<'de> for RunNotes {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (transfers, merged, row, reason, unreported) = Deserialize::deserialize(deserializer)?;
-        let (merged, additions) = OptionWith::split(merged);
-        let (row, fault) = OptionWith::split(row);
-        let (reason, selections) = OptionWith::split(reason);
-        Ok(Self { additions, transfers, merged, row, reason, unreported, fault, selections })
-    }
-}
-
-impl Serialize for RouteRun {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let StepProgress { step, done, is_in_doubt, first_number } = &self.progress;
-        let progress = (step, done, is_in_doubt, self.upload_generation.stored_with(first_number));
-        (progress, self.notes.stored_with(&self.failure), &self.selected).serialize(serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for RouteRun {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let ((step, done, is_in_doubt, first_number), failure, selected) = Deserialize::deserialize(deserializer)?;
-        let (first_number, upload_generation) = OptionWith::split(first_number);
-        let progress = StepProgress { step, done, is_in_doubt, first_number };
-        let (failure, notes) = OptionWith::split(failure);
-        Ok(Self { progress, failure, selected, notes, upload_generation })
-    }
-}
+sparse_fields!(RunNotes);
 
 /// How a step's input files are treated once it has produced its results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -264,7 +228,7 @@ impl Runs {
     /// The number in the temporary names of the run's uploads. It rises before uploads are repeated, so that a late request of an earlier
     /// attempt names a file that nobody uses.
     pub fn upload_generation(&self, event: EventId) -> u32 {
-        self.rows.get(&event).and_then(|run| run.upload_generation.get()).copied().unwrap_or(0)
+        self.rows.get(&event).map_or(0, |run| run.upload_generation)
     }
 
     pub fn run_failure(&self, event: EventId) -> Option<&RunFailure> {
@@ -277,7 +241,7 @@ impl Runs {
     }
 
     pub(crate) fn cut_offs_ms(&self, event: EventId) -> &[u64] {
-        self.run_notes(event).and_then(|notes| notes.additions.get()).map_or(&[], |added| &added.cut_offs_ms)
+        self.run_notes(event).map_or(&[], |notes| &notes.cut_offs_ms)
     }
 
     pub(crate) fn selected_count(&self, event: EventId) -> usize {

@@ -95,12 +95,12 @@ impl Runs {
     }
 
     pub(crate) fn stored_values(&self, event: EventId) -> Option<&RunValues> {
-        self.run_notes(event)?.additions.get()?.values.as_ref()
+        self.run_notes(event)?.values.as_deref()
     }
 
     pub(crate) fn set_values(&mut self, event: EventId, values: RunValues) {
         // The order is restored here, because a command may hold any list.
         let values = RunValues::new(values.common, values.own);
-        self.change_notes(event, |notes| notes.additions.change(|added| added.values = Some(values)));
+        self.change_notes(event, |notes| notes.values = Some(Box::new(values)));
     }
 }

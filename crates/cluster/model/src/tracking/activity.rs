@@ -1,12 +1,15 @@
 //! The activity log: partners' logins, downloads, renames and failed uploads, the files that other accounts give them, and all refusals.
 //! Completed uploads are in the transfer log.
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use std::ops::Range;
+use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
+use super::activity_file::{ActivityFile, DownloadedFile};
 use super::client::LoginClient;
-use crate::added::{Added, OptionWith};
 use crate::audit::shortened_to;
-use crate::ids::{BlobId, Sha256, TransferId};
+use crate::ids::BlobId;
 use crate::names::{AccountName, FilePath};
 use crate::ordered_map::{OrderedMap, OrderedSet};
 use crate::transfers::Protocol;
@@ -16,8 +19,7 @@ const TEXT_BYTES_MAX: usize = 512;
 /// Every full block of this many text bytes counts as one additional record against `Activity.maxRecords`, so that the parameter also
 /// bounds memory.
 const RECORD_BYTES: usize = 1024;
-/// The separator after the attempt count in a failure text that represents several attempts. The row layout is fixed and has no field for
-/// the count.
+/// The separator after the attempt count in a failure text that represents several attempts. Users see this text as it is.
 const ATTEMPTS: &str = " attempts: ";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -77,7 +79,7 @@ impl ActivityKind {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Activity {
     /// Unless the kind [belongs to an account](ActivityKind::is_of_account), this only groups rows for retention. For display, use
     /// [`Activity::who`].
@@ -88,8 +90,8 @@ pub struct Activity {
     pub remote: String,
     /// Empty for a login. Rows that belong to no account store the login name here. For display, use [`Activity::shown_path`].
     pub path: String,
-    /// The new name after a rename or copy. For a login, the key, token or certificate; for a refused change, the request. For a download
-    /// or a received file, a [`DownloadedFile`]; for a refused upload, the problem's code. For display, use [`Activity::shown_target`].
+    /// The new name after a rename or copy. For a login, the key, token or certificate; for a refused change, the request. For a
+    /// refused upload, the problem's code. For display, use [`Activity::shown_target`].
     pub target: Option<String>,
     /// Bytes sent to the client, or the size of a received file.
     pub bytes: u64,
@@ -99,56 +101,14 @@ pub struct Activity {
     pub failure: Option<String>,
     pub at_ms: u64,
     /// See [`Activity::login`] and [`Activity::by`].
-    pub login: Added<Option<AccountName>>,
+    pub login: Option<AccountName>,
     /// See [`Activity::client`] and [`Activity::with_client`].
-    pub client: Added<LoginClient>,
+    pub client: Option<Arc<LoginClient>>,
+    /// Only for a download or a received file, which has no `target`.
+    pub file: Option<Box<ActivityFile>>,
 }
 
-/// The field order defines the format.
-impl Serialize for Activity {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { account, kind, protocol, remote, path, target, bytes, fetched, failure, at_ms, login, client } =
-            self;
-        (
-            account,
-            kind,
-            protocol,
-            remote,
-            path,
-            target,
-            bytes,
-            client.stored_with(fetched),
-            login.stored_with(failure),
-            at_ms,
-        )
-            .serialize(serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for Activity {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (account, kind, protocol, remote, path, target, bytes, fetched, failure, at_ms) =
-            Deserialize::deserialize(deserializer)?;
-        let (failure, login) = OptionWith::split(failure);
-        let (fetched, client) = OptionWith::split(fetched);
-        Ok(Self { account, kind, protocol, remote, path, target, bytes, fetched, failure, at_ms, login, client })
-    }
-}
-
-/// The file that a download read. The row layout is fixed and has no fields for it, so it is stored as text in [`Activity::target`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct DownloadedFile {
-    /// The transfer that brought the file, or the file from which a step made it.
-    pub transfer: TransferId,
-    pub length: u64,
-    pub sha256: Sha256,
-}
-
-impl DownloadedFile {
-    pub fn to_target(self) -> String {
-        format!("{} {} {}", self.transfer.recorded(), self.length, self.sha256)
-    }
-}
+const _: () = assert!(size_of::<Activity>() <= 208);
 
 impl Activity {
     /// The file that a download read. `None` for other rows, and for downloads from before release 0.9.
@@ -161,16 +121,19 @@ impl Activity {
         self.file_of(ActivityKind::Receive)
     }
 
+    /// The bytes of the file that a download has sent.
+    pub(crate) fn sent_range(&self) -> Range<u64> {
+        let start = self.file.as_ref().map_or(0, |file| file.start);
+        start..start.saturating_add(self.bytes)
+    }
+
     /// The name of the protocol, or `internal` for a received file, which no client has moved.
     pub fn protocol_name(&self) -> &'static str {
         if self.kind == ActivityKind::Receive { "internal" } else { self.protocol.name() }
     }
 
     fn file_of(&self, kind: ActivityKind) -> Option<DownloadedFile> {
-        let mut words = self.target.as_deref().filter(|_| self.kind == kind)?.split(' ');
-        let transfer = TransferId(words.next()?.parse().ok()?);
-        let length = words.next()?.parse().ok()?;
-        Some(DownloadedFile { transfer, length, sha256: Sha256::parse(words.next()?)? })
+        self.file.as_ref().filter(|_| self.kind == kind).map(|file| file.contents)
     }
 
     /// The new name, the credential or the request. A download, an upload or a received file has none.
@@ -187,24 +150,24 @@ impl Activity {
 
     /// The further login that has acted. `None` for the account's first login, and for the cluster itself.
     pub fn login(&self) -> Option<&AccountName> {
-        self.login.get()?.as_ref()
+        self.login.as_ref()
     }
 
     /// Attributes the row to a login of its account.
     pub fn by(mut self, login: &AccountName) -> Self {
         if *login != self.account {
-            self.login.change(|stored| *stored = Some(login.clone()));
+            self.login = Some(login.clone());
         }
         self
     }
 
     /// The program with which the partner has logged in. `None` for other rows, and for logins from before release 0.10.
     pub fn client(&self) -> Option<&LoginClient> {
-        self.client.get()
+        self.client.as_deref()
     }
 
     pub fn with_client(mut self, client: LoginClient) -> Self {
-        self.client.change(|stored| *stored = client.shortened());
+        self.client = Some(client.shortened()).filter(|client| *client != LoginClient::default()).map(Arc::new);
         self
     }
 
@@ -250,10 +213,12 @@ impl Activity {
         }
     }
 
-    /// The total length of all texts except the names.
+    /// The total length of all stored texts except the names.
     pub fn text_bytes(&self) -> usize {
         let optional = [&self.target, &self.failure].into_iter().flatten().map(String::len);
-        self.remote.len() + self.path.len() + optional.sum::<usize>() + self.client().map_or(0, LoginClient::text_bytes)
+        let of_client = self.client().map_or(0, LoginClient::text_bytes);
+        let of_file = self.file.as_deref().map_or(0, crate::legacy::packed_bytes);
+        self.remote.len() + self.path.len() + optional.sum::<usize>() + of_client + of_file
     }
 
     /// The number of records that the row counts for against `Activity.maxRecords`.

@@ -4,11 +4,13 @@
 //! |---|---|
 //! | `command` | the commands |
 //! | `activity`, `activity_retention` | the activity log |
+//! | `activity_file` | the file and the link of a download |
 //! | `client` | the partner's program and its algorithms, in the row of a login |
 //! | `feed` | the tracking feed |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod activity;
+mod activity_file;
 mod activity_retention;
 mod client;
 mod command;
@@ -20,7 +22,8 @@ use crate::names::{AccountName, IntegrationName};
 use crate::table::Table;
 
 use activity::ActivityIndex;
-pub use activity::{Activity, ActivityKind, DownloadedFile};
+pub use activity::{Activity, ActivityKind};
+pub use activity_file::{ActivityFile, DownloadedFile, LinkDownload};
 pub(crate) use activity_retention::{
     ACTIVITY_RETENTION_DEFAULT_S, activity_complete_since_ms, add_activity, evict_activity, forget_activity,
     record_activity,

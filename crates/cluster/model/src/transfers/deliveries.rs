@@ -4,14 +4,13 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 use super::file_names::NameScope;
 use super::notes::{AddressedNote, TransferNote, send_notes};
 use super::run_states::{other_run, other_transfers, reason_of};
 use super::status::{OtherRun, TransferNotes};
 use super::transfer::{Transfer, TransferState};
-use crate::added::OptionWith;
 use crate::files::Receiver;
 use crate::ids::EventId;
 use crate::names::FilePath;
@@ -36,24 +35,9 @@ impl DeliveryNotes {
     }
 }
 
-impl Serialize for OtherRun {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { event, route, state, failure, since_ms, is_over, delivery } = self;
-        (event, route, state, delivery.stored_with(failure), since_ms, is_over).serialize(serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for OtherRun {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (event, route, state, failure, since_ms, is_over) = Deserialize::deserialize(deserializer)?;
-        let (failure, delivery) = OptionWith::split(failure);
-        Ok(Self { event, route, state, failure, since_ms, is_over, delivery })
-    }
-}
-
 impl OtherRun {
     pub(super) fn delivery(&self) -> Option<&DeliveryNotes> {
-        self.delivery.get()?.as_ref()
+        self.delivery.as_deref()
     }
 
     /// Completes the record if the event is a delivery. The reason then names the destination, since it may become that of the file.
@@ -64,14 +48,14 @@ impl OtherRun {
             let notes = DeliveryNotes { destination, attempts: event.attempt, is_resend, is_superseded };
             self.failure = self.failure.map(|failure| notes.title() + &failure);
             self.route.1.clone_from(&origin.run_kind);
-            self.delivery.change(|stored| *stored = Some(notes));
+            self.delivery = Some(Box::new(notes));
         }
         self
     }
 
     /// The same record of a delivery, which no longer decides the file's state.
     pub(super) fn superseded(mut self) -> Self {
-        self.delivery.change(|stored| stored.iter_mut().for_each(|notes| notes.is_superseded = true));
+        self.delivery.iter_mut().for_each(|notes| notes.is_superseded = true);
         self
     }
 
@@ -87,7 +71,7 @@ impl Transfer {
     /// Stops counting the failures from before `left_ms`. The row `old` has had them too, and has since been processed.
     pub(crate) fn drop_settled_failures(&mut self, old: &Self, left_ms: u64) {
         let is_settled = |run: &OtherRun| {
-            let is_unchanged = old.notes.get().is_some_and(|notes| notes.runs.contains(run));
+            let is_unchanged = old.notes.runs.contains(run);
             run.is_over && run.state.is_failure() && run.since_ms <= left_ms && !is_unchanged
         };
         self.notes.change(|notes| {
@@ -104,20 +88,20 @@ impl Transfer {
                 && one.route == event.route_key()
                 && one.delivery().is_some_and(|notes| !notes.is_superseded && !notes.is_resend)
         };
-        let mut failed = self.notes.get()?.runs.iter().filter(|one| one.is_over && one.state.is_failure());
+        let mut failed = self.notes.runs.iter().filter(|one| one.is_over && one.state.is_failure());
         let record = failed.find(|one| one.event == event.id || is_its_delivery(one))?;
         Some(record.failure.as_deref().unwrap_or_default())
     }
 
     /// Adds the ended runs that only the old site has had. A failure does not count if this site has made up for it.
     pub(crate) fn add_late_ends(&mut self, old: &Self, is_late: impl Fn(EventId) -> bool, is_delivered_here: bool) {
-        let own = self.notes.get().map(|notes| notes.runs.clone()).unwrap_or_default();
+        let own = self.notes.runs.clone();
         let has_reached = |destination: &Destination| {
             let succeeded = own.iter().filter(|one| one.state == TransferState::Processed);
             succeeded.filter_map(OtherRun::delivery).any(|notes| notes.destination == *destination)
         };
         let is_missing = |run: &&OtherRun| is_late(run.event) && own.iter().all(|one| one.event != run.event);
-        let records = old.notes.get().into_iter().flat_map(|notes| &notes.runs);
+        let records = old.notes.runs.iter();
         for run in records.filter(|run| run.is_over).filter(is_missing) {
             let record = match run.delivery() {
                 Some(notes) if has_reached(&notes.destination) => run.clone().superseded(),
@@ -130,7 +114,7 @@ impl Transfer {
 
     /// Whether the row records the end of a delivery that this run has started.
     pub(super) fn has_ended_delivery(&self, run: &EventRecord, destination: &Destination) -> bool {
-        let records = self.notes.get().into_iter().flat_map(|notes| &notes.runs);
+        let records = self.notes.runs.iter();
         let own = records.filter(|one| one.is_over && one.event > run.id && one.route == run.route_key());
         own.filter_map(OtherRun::delivery).any(|notes| notes.destination == *destination)
     }
@@ -150,7 +134,7 @@ impl TransferNotes {
     /// Keeps the deliveries that were given up in the list, but no longer counts them as failures.
     pub(super) fn supersede_deliveries(&mut self, is_meant: impl Fn(&OtherRun) -> bool) {
         for run in self.runs.iter_mut().filter(|run| run.is_over && run.delivery().is_some() && is_meant(run)) {
-            run.delivery.change(|stored| stored.iter_mut().for_each(|notes| notes.is_superseded = true));
+            run.delivery.iter_mut().for_each(|notes| notes.is_superseded = true);
         }
     }
 
@@ -190,7 +174,7 @@ pub(super) fn left_out_notes(state: &State, event: &EventRecord, run: &OtherRun)
 /// Stops counting the deliveries of a completed run's own file that an operator has given up in favour of other steps.
 pub(super) fn supersede_own(state: &mut State, event: &EventRecord) {
     let is_given_up = |run: &OtherRun| run.delivery().is_some() && run.state != TransferState::Processed;
-    let has_any = |row: &Transfer| row.notes.get().is_some_and(|notes| notes.runs.iter().any(is_given_up));
+    let has_any = |row: &Transfer| row.notes.runs.iter().any(is_given_up);
     let own = event.file().map(|file| file.transfer);
     if let Some(id) = own.filter(|id| state.transfers.get(id).map_or(state.history.is_begun(), has_any)) {
         send_notes(state, vec![(vec![id], TransferNote::Completed { event: event.id, route: event.route_key() })]);
@@ -261,7 +245,7 @@ impl TransferDelivery {
 
 /// The deliveries of a transfer's files that have been started, in the order of their events.
 pub fn deliveries_of(state: &State, row: &Transfer) -> Vec<TransferDelivery> {
-    let runs = row.notes.get().into_iter().flat_map(|notes| &notes.runs);
+    let runs = row.notes.runs.iter();
     let mut all: Vec<_> = runs.filter_map(|run| recorded(state, row, run)).collect();
     let named = by_names(state, row, &all);
     all.extend(named);

@@ -77,7 +77,7 @@ impl KnownName {
 impl Transfer {
     /// The additional names, oldest first.
     pub fn names(&self) -> &[KnownName] {
-        self.notes.get().map_or(&[], |notes| &notes.names)
+        &self.notes.names
     }
 
     /// Whether the names are so close to their limit that a name from a step may have been dropped.

@@ -204,7 +204,7 @@ pub(crate) fn keep_fault(state: &mut State, id: TransferId, fault: Option<FileFa
     let Some(row) = state.transfers.get(&id) else {
         return history::amend_later(state, id, || Amendment::Fault(fault));
     };
-    let known = row.arrival.get().and_then(|notes| notes.fault);
+    let known = row.arrival.fault;
     if known != fault && legacy::has_arrivals(state) {
         state.transfers.rows.update(&id, |row| row.arrival.change(|notes| notes.fault = fault));
     }

@@ -6,7 +6,6 @@
 //! | `transfer`, `log` | the rows; adding and removing them |
 //! | `status`, `file_names` | a file's overall state, and its other names |
 //! | `notes`, `own_run`, `run_states`, `run_names`, `selections` | what a run records in the transfers of its files |
-//! | `stored_notes` | the encoding of those notes |
 //! | `spared_files` | the files of a scheduled run that do not share its problem |
 //! | `deliveries` | the state of a file at each of its destinations |
 //! | `earlier_deliveries` | the deliveries that a resubmission may repeat |
@@ -35,7 +34,6 @@ mod selections;
 pub(crate) mod snapshot;
 mod spared_files;
 mod status;
-mod stored_notes;
 mod transfer;
 mod undelivered;
 mod unit_rows;
@@ -78,6 +76,7 @@ pub(crate) use run_states::{
 };
 pub(crate) use selections::{note_selecting_step, reports_by_transfers};
 pub(crate) use spared_files::{delivered_files, spare_finished_elsewhere};
+pub(crate) use status::OtherRun;
 pub use status::{TransferNotes, TransferStatus};
 pub use transfer::{Protocol, Transfer, TransferState};
 pub use undelivered::{

@@ -9,11 +9,11 @@ use super::notes::{TransferNote, send_notes, take_note};
 use super::spared_files::{delivered_files, spare_after_refusal, spare_delivered};
 use super::status::OtherRun;
 use super::transfer::{Protocol, Transfer, TransferState};
-use crate::added::Added;
 use crate::backlog::Job;
 use crate::ids::{BlobId, EventId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::{EventKind, EventRecord, EventState, StepResult};
+use crate::sparse::Sparse;
 use crate::state::State;
 use crate::tracking::TransferChange;
 use crate::{legacy, runs};
@@ -138,8 +138,8 @@ pub(super) fn other_run(
     failure: Option<&str>,
 ) -> OtherRun {
     let (route, failure) = (event.route_key(), failure.map(str::to_owned));
-    let (since_ms, delivery) = (state.header.clock_ms, Added::default());
-    OtherRun { event: event.id, route, state: transfer_state, failure, since_ms, is_over: false, delivery }
+    let since_ms = state.header.clock_ms;
+    OtherRun { event: event.id, route, state: transfer_state, failure, since_ms, is_over: false, delivery: None }
         .completed_for(state, event)
 }
 
@@ -154,7 +154,7 @@ pub(crate) fn spread_success(state: &mut State, event: &EventRecord) {
     }
     let mut transfers = other_transfers(state, event);
     if !state.backlog.jobs().values().any(|job| matches!(job, Job::Notes(_))) {
-        let has_runs = |row: &Transfer| row.notes.get().is_some_and(|notes| !notes.runs.is_empty());
+        let has_runs = |row: &Transfer| !row.notes.runs.is_empty();
         transfers.retain(|id| state.transfers.get(id).map_or(state.history.is_begun(), has_runs));
     }
     send_notes(state, vec![(transfers, TransferNote::Completed { event: event.id, route: event.route_key() })]);
@@ -219,9 +219,9 @@ fn add_row_of_run(state: &mut State, event: &EventRecord) -> Option<TransferId> 
         worker: event.steps().last().map(|report| (report.node, report.worker)),
         steps: event.steps().to_vec(),
         failure: None,
-        notes: Added::default(),
-        arrival: Added::default(),
-        holds: Added::default(),
+        notes: Sparse::default(),
+        arrival: Sparse::default(),
+        holds: Vec::new(),
     };
     row.notes.change(|notes| notes.is_run = true);
     count_run(state, &event.account, id);

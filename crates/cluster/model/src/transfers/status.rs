@@ -9,13 +9,14 @@ use super::undelivered::Undelivered;
 use crate::ids::EventId;
 use crate::names::AccountName;
 use crate::reconciliation::{LATE_REFUSAL, late_refusals};
+use crate::sparse::sparse_fields;
 
 /// The maximum number of other runs that one row records. Beyond this, the oldest finished run is dropped or, if none has finished, the
 /// oldest run.
 const OTHER_RUNS_MAX: usize = 32;
 
-/// The transfer fields introduced with release 0.9.
-#[derive(Clone, Default, PartialEq, Eq)]
+/// The work on a file beyond its own run.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TransferNotes {
     pub(crate) runs: Vec<OtherRun>,
     pub(crate) names: Vec<KnownName>,
@@ -27,8 +28,12 @@ pub struct TransferNotes {
     pub(crate) facts: Vec<crate::reconciliation::Fact>,
 }
 
+const _: () = assert!(size_of::<TransferNotes>() <= 80);
+
+sparse_fields!(TransferNotes);
+
 /// A run that has had a problem and is not the transfer's own run. Runs that succeed leave no such record, except for deliveries.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct OtherRun {
     pub(crate) event: EventId,
     /// The account and kind of the event.
@@ -38,7 +43,7 @@ pub(crate) struct OtherRun {
     pub(crate) since_ms: u64,
     /// The run has ended without processing the file completely. The record stays until a later run of the same route processes the file.
     pub(crate) is_over: bool,
-    pub(crate) delivery: crate::Added<Option<super::deliveries::DeliveryNotes>>,
+    pub(crate) delivery: Option<Box<super::deliveries::DeliveryNotes>>,
 }
 
 /// The state of a transfer as shown to users.
@@ -109,7 +114,7 @@ impl Transfer {
 
     /// Whether the row represents a failed scheduled run that had no file. Its path names the schedule, and it has no contents.
     pub fn is_run(&self) -> bool {
-        self.notes.get().is_some_and(|notes| notes.is_run)
+        self.notes.is_run
     }
 
     /// The name of the protocol, or `schedule` for a run without files.
@@ -119,7 +124,7 @@ impl Transfer {
 
     /// Other runs that have had a problem with the file and have not ended.
     pub(crate) fn open_runs(&self) -> impl Iterator<Item = EventId> {
-        self.notes.get().into_iter().flat_map(|notes| &notes.runs).filter(|run| !run.is_over).map(|run| run.event)
+        self.notes.runs.iter().filter(|run| !run.is_over).map(|run| run.event)
     }
 
     /// Whether the row may be evicted from a full log.

@@ -1,13 +1,13 @@
 //! The transfer log: one row per received file, recording everything that was done with it.
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 use super::status::TransferNotes;
-use crate::added::{Added, OptionWith};
 use crate::files::ArrivalNotes;
 use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId, WorkerId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::{StepReport, StepResult};
+use crate::sparse::Sparse;
 
 /// How a file arrived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -91,7 +91,7 @@ impl TransferState {
 }
 
 /// A row of the transfer log. `ended_ms`, `state`, `event` and `failure` describe the file's own route; users see [`Transfer::standing`].
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Transfer {
     pub id: TransferId,
     pub account: AccountName,
@@ -118,58 +118,12 @@ pub struct Transfer {
     pub steps: Vec<StepReport>,
     /// Why the transfer failed, if it did.
     pub failure: Option<String>,
-    pub notes: Added<TransferNotes>,
-    pub arrival: Added<ArrivalNotes>,
-    pub holds: Added<Vec<crate::Hold>>,
+    pub notes: Sparse<TransferNotes>,
+    pub arrival: Sparse<ArrivalNotes>,
+    pub holds: Vec<crate::Hold>,
 }
 
-/// The field order defines the format. The tuples add no bytes.
-impl Serialize for Transfer {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { id, account, path, protocol, remote, length, sha256, blob, node, replicas, .. } = self;
-        let Self { started_ms, stored_ms, ended_ms, state, event, worker, steps, failure, notes, arrival, .. } = self;
-        let file = (id, account, path, protocol, remote, length, sha256, blob, node, replicas);
-        let work =
-            (started_ms, stored_ms, ended_ms, state, arrival.stored_with(event), self.holds.stored_with(worker), steps);
-        (file, work, notes.stored_with(failure)).serialize(serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for Transfer {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (
-            (id, account, path, protocol, remote, length, sha256, blob, node, replicas),
-            (started_ms, stored_ms, ended_ms, state, event, worker, steps),
-            last,
-        ) = Deserialize::deserialize(deserializer)?;
-        let (failure, notes) = OptionWith::split(last);
-        let (event, arrival) = OptionWith::split(event);
-        let (worker, holds) = OptionWith::split(worker);
-        Ok(Self {
-            id,
-            account,
-            path,
-            protocol,
-            remote,
-            length,
-            sha256,
-            blob,
-            node,
-            replicas,
-            started_ms,
-            stored_ms,
-            ended_ms,
-            state,
-            event,
-            worker,
-            steps,
-            failure,
-            notes,
-            arrival,
-            holds,
-        })
-    }
-}
+const _: () = assert!(size_of::<Transfer>() <= 320);
 
 impl Transfer {
     /// The number of step reports that a row keeps.

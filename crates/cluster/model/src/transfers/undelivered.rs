@@ -162,7 +162,7 @@ impl Undelivered {
 
 impl Transfer {
     pub(crate) fn mark(&self) -> Option<&Undelivered> {
-        self.arrival.get()?.undelivered.as_ref()
+        self.arrival.undelivered.as_ref()
     }
 
     pub(crate) fn marked_as(&self) -> Option<UndeliveredKind> {

@@ -20,7 +20,7 @@ impl UnitView<'_> {
             NameScope::Site { .. } => None,
         });
         let receivers = row.receivers().iter().map(|receiver| &receiver.account);
-        let of_runs = row.notes.get().into_iter().flat_map(|notes| &notes.runs).map(|run| &run.route.0);
+        let of_runs = row.notes.runs.iter().map(|run| &run.route.0);
         named.chain(receivers).chain(of_runs).chain([&row.account]).any(|account| !self.covers(account))
     }
 
@@ -31,7 +31,7 @@ impl UnitView<'_> {
         }
         let own = (row.event == Some(event)).then_some(&row.account);
         let queued = self.state.queue.events().get(&event).map(|event| &event.account);
-        let recorded = row.notes.get().and_then(|notes| notes.runs.iter().find(|run| run.event == event));
+        let recorded = row.notes.runs.iter().find(|run| run.event == event);
         let account = queued.or(recorded.map(|run| &run.route.0)).or(own);
         account.map_or_else(|| self.is_shared(row), |account| !self.covers(account))
     }
@@ -58,17 +58,15 @@ impl UnitView<'_> {
             let (StepResult::Succeeded { detail: text } | StepResult::Failed { message: text }) = &mut report.result;
             *text = if position < own_reports { own_text(text) } else { Self::TEXT.to_owned() };
         }
-        shown.holds.change(|holds| {
-            for hold in holds.iter_mut() {
-                hold.reason = text_of(hold.event, &hold.reason);
-                if self.hides_run(row, hold.event)
-                    && let Some(decision) = &mut hold.decision
-                {
-                    Self::NAME.clone_into(&mut decision.by);
-                    decision.comment.clear();
-                }
+        for hold in &mut shown.holds {
+            hold.reason = text_of(hold.event, &hold.reason);
+            if self.hides_run(row, hold.event)
+                && let Some(decision) = &mut hold.decision
+            {
+                Self::NAME.clone_into(&mut decision.by);
+                decision.comment.clear();
             }
-        });
+        }
         shown.notes.change(|notes| {
             for run in &mut notes.runs {
                 run.failure = run.failure.as_deref().map(|text| text_of(run.event, text));

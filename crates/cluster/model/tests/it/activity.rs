@@ -17,8 +17,9 @@ pub(crate) fn downloaded(account: &str, file: &str, blob: u128, at_ms: u64) -> A
         fetched: Some(BlobId(blob)),
         failure: None,
         at_ms,
-        login: Default::default(),
-        client: Default::default(),
+        login: None,
+        client: None,
+        file: None,
     }
 }
 

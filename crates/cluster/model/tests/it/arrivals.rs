@@ -111,7 +111,7 @@ fn nothing_new_is_recorded_with_the_formats_of_release_0_9() {
     let upgrade = state.use_formats(Release::parse("0.9").unwrap(), "test", CREATED_MS);
     apply(&mut state, [upgrade, route("a", "file.received", vec![when("x.csv"), action(ActionKind::Send)])]);
     bring_files(&mut state);
-    assert!(state.transfers.values().all(|row| row.arrival == Added::default()));
+    assert!(state.transfers.values().all(|row| row.arrival == Sparse::default()));
     assert!(state.queue.events().is_empty() && state.tracking.activity().is_empty());
     assert_eq!(crate::limits::reloaded(&state).digest(), state.digest());
 }

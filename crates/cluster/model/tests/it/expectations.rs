@@ -376,9 +376,9 @@ fn a_download_in_parts_counts_once_when_no_byte_is_missing() {
     let read = DownloadedFile { transfer: TransferId(1), length: 30, sha256: Sha256([1; 32]) };
     let download = |state: &mut State, start: u64| {
         let now_ms = state.clock_ms();
-        let target = Some(format!("{} {start}", read.to_target()));
+        let file = Some(Box::new(ActivityFile { start, ..read.recorded() }));
         let failure = (start == 0).then(|| "interrupted".to_owned());
-        let rows = vec![Activity { fetched: None, target, failure, ..downloaded("b", "in/a.csv", 1, now_ms) }];
+        let rows = vec![Activity { fetched: None, file, failure, ..downloaded("b", "in/a.csv", 1, now_ms) }];
         apply(state, [Command::Tracking(RecordActivity { rows, now_ms })]);
         shown(state, "b")
     };

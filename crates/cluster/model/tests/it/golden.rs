@@ -28,9 +28,8 @@ fn text_of(command: &Command) -> String {
     // The samples are older than these fields.
     let added = [
         ", login: None",
-        ", login: Added(None)",
         ", handles_files: None",
-        ", client: Added(None)",
+        ", client: None, file: None",
         ", passes_on: false",
         ", lists: {}",
         ", source_sha256: None",

@@ -277,20 +277,21 @@ fn a_resumed_download_counts_once_when_its_last_byte_is_sent() {
     let file = link(&state, id).files()[0].file.clone();
     let mut send = |start: u64, bytes: u64| {
         let read = DownloadedFile { transfer: file.transfer, length: file.length, sha256: file.sha256 };
-        let words = LinkDownload { grant: id, position: 0, start, is_of_staff: false }.to_words();
+        let through = LinkDownload { grant: id, position: 0, is_of_staff: false };
         let row = Activity {
             account: name("b"),
             kind: ActivityKind::Download,
             protocol: Protocol::Link,
             remote: guest_remote("ann@example.org", [192, 0, 2, 7].into()),
             path: file.path.to_string(),
-            target: Some(read.to_target() + &words),
+            target: None,
             bytes,
             fetched: None,
             failure: None,
             at_ms: CREATED_MS,
-            login: Added::default(),
-            client: Added::default(),
+            login: None,
+            client: None,
+            file: Some(Box::new(ActivityFile { contents: read, start, link: Some(through) })),
         };
         apply(&mut state, [RecordActivity { rows: vec![row], now_ms: CREATED_MS }.into()]);
         let is_complete = state.tracking.activity().last().unwrap().1.fetched.is_some();

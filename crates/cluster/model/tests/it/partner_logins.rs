@@ -31,8 +31,9 @@ fn logged_in(of: &str, by: &str, key: Option<&str>, at_ms: u64) -> Command {
         fetched: None,
         failure: None,
         at_ms,
-        login: Added::default(),
-        client: Added::default(),
+        login: None,
+        client: None,
+        file: None,
     };
     RecordActivity { rows: vec![row.by(&name(by))], now_ms: at_ms }.into()
 }

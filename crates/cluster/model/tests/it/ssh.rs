@@ -45,8 +45,9 @@ pub(crate) fn login_with_key() -> Command {
         fetched: None,
         failure: None,
         at_ms: CREATED_MS + 5,
-        login: Default::default(),
-        client: Default::default(),
+        login: None,
+        client: None,
+        file: None,
     };
     RecordActivity { rows: vec![login], now_ms: CREATED_MS + 5 }.into()
 }

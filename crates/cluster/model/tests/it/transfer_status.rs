@@ -230,7 +230,7 @@ fn a_log_of_release_0_8_replays_without_notes() {
     let event = run_of(&mut state, 1..2);
     change(&mut state, event, RunChange::Place { account: None, paths: vec![path("y")], moves: true, replaces: false });
     end(&mut state, event, failed());
-    assert!(row(&state, 1).notes == Added::default() && row(&state, 1).steps.is_empty());
+    assert!(row(&state, 1).notes == Sparse::default() && row(&state, 1).steps.is_empty());
     let upgrade = state.use_formats(Release::newest(), "test", CREATED_MS);
     apply(&mut state, [upgrade]);
     retry(&mut state, event);

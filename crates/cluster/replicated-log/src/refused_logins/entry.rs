@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use flotilla_model::{AccountName, Activity, ActivityKind, Added, Protocol, State};
+use flotilla_model::{AccountName, Activity, ActivityKind, Protocol, State};
 
 const REASON_CHARACTERS_MAX: usize = 300;
 const DETAIL_CHARACTERS_MAX: usize = 200;
@@ -104,8 +104,9 @@ impl RefusalKey {
             fetched: None,
             failure: Some(Activity::failure_of(attempts, &self.reason)),
             at_ms,
-            login: Added::default(),
-            client: Added::default(),
+            login: None,
+            client: None,
+            file: None,
         };
         if let Name::Known(_, login) = &self.name { row.by(login).shortened() } else { row.shortened() }
     }

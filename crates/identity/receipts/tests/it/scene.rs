@@ -58,13 +58,14 @@ pub(crate) fn download(account: &str) -> Activity {
         protocol: Protocol::Sftp,
         remote: "198.51.100.2".to_owned(),
         path: "out/converted.txt".to_owned(),
-        target: Some(file.to_target()),
+        target: None,
         bytes: 5,
         fetched: Some(BlobId(9)),
         failure: None,
         at_ms: NOW_MS,
-        login: Default::default(),
-        client: Default::default(),
+        login: None,
+        client: None,
+        file: Some(Box::new(file.recorded())),
     }
 }
 

@@ -166,8 +166,8 @@ fn downloads_and_failed_uploads_have_receipts() {
     let whole = download("bob");
     let part = Activity { fetched: None, bytes: 2, ..whole.clone() };
     let broken = Activity { failure: Some("interrupted".to_owned()), ..part.clone() };
-    let refused = Activity { kind: ActivityKind::Upload, target: None, ..broken.clone() };
-    let old = Activity { target: None, ..whole.clone() };
+    let refused = Activity { kind: ActivityKind::Upload, file: None, ..broken.clone() };
+    let old = Activity { file: None, ..whole.clone() };
     let cases = [
         (whole, "download completed", Some("ann"), vec![]),
         (part, "download partial", Some("ann"), vec![]),
@@ -183,7 +183,7 @@ fn downloads_and_failed_uploads_have_receipts() {
         assert_eq!(found["caveat"].is_string(), summary == "upload failed", "{found}");
         assert_eq!(found["file"]["sha256"] == "09".repeat(32), missing.is_empty(), "{found}");
     }
-    let login = scene.record(Activity { kind: ActivityKind::Login, target: None, ..download("bob") });
+    let login = scene.record(Activity { kind: ActivityKind::Login, file: None, ..download("bob") });
     assert!(scene.statement(login, &Administrator).is_none());
 }
 

@@ -5,8 +5,8 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use flotilla_model::grants::{self, GrantId};
-use flotilla_model::links::{self, Link, LinkDownload, LinkRefusal};
-use flotilla_model::{AccountName, LoginSessionId, Protocol, State, files};
+use flotilla_model::links::{self, Link, LinkRefusal};
+use flotilla_model::{AccountName, LinkDownload, LoginSessionId, Protocol, State, files};
 
 use super::{Caller, Operation, Permit, Proof, contents};
 use crate::Client;
@@ -83,8 +83,8 @@ impl GuestProof {
         links::guest_remote(&self.recipient, client.address)
     }
 
-    pub(crate) fn download_from(&self, start: u64) -> Option<LinkDownload> {
-        Some(LinkDownload { grant: self.grant, position: self.position?, start, is_of_staff: self.is_of_staff })
+    pub(crate) fn download(&self) -> Option<LinkDownload> {
+        Some(LinkDownload { grant: self.grant, position: self.position?, is_of_staff: self.is_of_staff })
     }
 }
 

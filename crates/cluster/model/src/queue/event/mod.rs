@@ -138,7 +138,7 @@ pub struct Lease {
 }
 
 /// Rarely used fields of an event, stored separately so that most events stay small.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EventOptions {
     /// Events with the same account and key run one at a time, in id order.
     pub ordering_key: Option<EventKey>,
@@ -149,26 +149,9 @@ pub struct EventOptions {
     /// The most recent step reports of an event without a transfer.
     pub steps: Vec<StepReport>,
     /// See [`EventRecord::site_wait`].
-    pub(crate) site_wait: crate::Added<Option<crate::SiteWait>>,
+    pub(crate) site_wait: Option<Box<crate::SiteWait>>,
     /// A step, and the number of its [interruptions](EventRecord::interruptions).
-    pub(crate) interruptions: crate::Added<(u32, u32)>,
-}
-
-impl Serialize for EventOptions {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { ordering_key, expires_ms, trace_id, steps, site_wait, interruptions } = self;
-        (ordering_key, site_wait.stored_with(expires_ms), interruptions.stored_with(trace_id), steps)
-            .serialize(serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for EventOptions {
-    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (ordering_key, expires_ms, trace_id, steps) = Deserialize::deserialize(deserializer)?;
-        let (expires_ms, site_wait) = crate::added::OptionWith::split(expires_ms);
-        let (trace_id, interruptions) = crate::added::OptionWith::split(trace_id);
-        Ok(Self { ordering_key, expires_ms, trace_id, steps, site_wait, interruptions })
-    }
+    pub(crate) interruptions: (u32, u32),
 }
 
 /// An event that has not ended. The fields of its shared header can be accessed directly, as in `event.account`.

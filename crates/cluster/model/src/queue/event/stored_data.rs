@@ -5,8 +5,8 @@ use std::borrow::Cow;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::{FileSubject, Subject};
-use crate::added::OptionWith;
 use crate::ids::EventId;
+use crate::legacy::OptionWith;
 use crate::queue::payload::{Payload, StoredBytes};
 
 impl StoredBytes {

@@ -15,8 +15,9 @@ fn download(state: &mut State, file: &str, blob: u128) {
         fetched: Some(BlobId(blob)),
         failure: None,
         at_ms: now_ms,
-        login: Default::default(),
-        client: Default::default(),
+        login: None,
+        client: None,
+        file: None,
     };
     apply(state, [Command::Tracking(RecordActivity { rows: vec![row], now_ms })]);
 }

@@ -83,8 +83,9 @@ fn rename(state: &mut State, account: &str, from: &str, to: &str) {
         fetched: None,
         failure: None,
         at_ms: now_ms,
-        login: Default::default(),
-        client: Default::default(),
+        login: None,
+        client: None,
+        file: None,
     };
     let moved = MoveEntry {
         account,

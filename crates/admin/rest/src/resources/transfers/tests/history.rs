@@ -80,8 +80,9 @@ fn a_receiver_learns_that_the_transfers_of_an_erased_sender_are_missing() {
         fetched: None,
         failure: None,
         at_ms: now_ms,
-        login: Default::default(),
-        client: Default::default(),
+        login: None,
+        client: None,
+        file: None,
     };
     scene.apply(RecordActivity { rows: vec![received], now_ms }.into());
     assert_eq!(found(&scene, delegate("bob"), json!({}), 9).1, []);

@@ -22,8 +22,9 @@ fn recorded(scene: &mut Scene, kind: ActivityKind, path: &str, client: LoginClie
         fetched: None,
         failure: None,
         at_ms: now_ms,
-        login: Default::default(),
-        client: Default::default(),
+        login: None,
+        client: None,
+        file: None,
     };
     scene.apply(RecordActivity { rows: vec![row.with_client(client)], now_ms }.into());
 }
