@@ -23,7 +23,7 @@
 //! | `grants` | mailed secrets for invitations, password resets and links; the cluster's own mail |
 //! | `links` | links to files, and file requests |
 //! | `file_archive` | received and sent files that are kept for a time |
-//! | `reviews` | reminders of what expires; unused logins |
+//! | `reviews` | reminders of what expires; the last use of logins, and unused ones |
 //! | `migration` | imported files, passwords that are learned from an old server, and flows that are still there |
 //! | `backups` | the record of the last verified backup |
 //! | `recovery`, `backlog` | restores and promotions; work that is spread over several commands |
@@ -36,6 +36,7 @@
 //! | `snapshot`, `formats`, `legacy`, `named`, `numbered` | encodings, and the formats of earlier releases |
 //! | `table`, `indexed_table`, `ordered_map`, `interned`, `sparse` | collections that are cheap to clone |
 //! | `ids`, `names`, `parameter_names`, `password`, `sealed`, `failure_text` | identifiers, validated names, and other small values |
+//! | `second_factors` | the rules for one-time codes and recovery codes, of staff and partners |
 //! | `mix`, `planted` | hash mixing; planted bugs for the simulation |
 
 pub mod administrators;
@@ -91,6 +92,7 @@ pub mod reviews;
 pub mod routes;
 pub mod runs;
 mod sealed;
+mod second_factors;
 mod snapshot;
 mod sparse;
 mod state;
@@ -239,7 +241,7 @@ pub use partners::{
     PartnerSession, PartnerSessions, Partners, PutAccount, PutPartnerGroup, ReceiverError, ReceiverKey, Right,
     SshAccessChange, SshKey, StoredSetting,
 };
-pub use partners::{Login, LoginKind, LoginMeans, LoginOf, LoginUse};
+pub use partners::{Login, LoginKind, LoginOf};
 pub use password::{DirectoryPerson, Password};
 #[cfg(feature = "planted-bugs")]
 pub use planted::PlantedBug;
@@ -255,7 +257,7 @@ pub use recovery::{
     Promotion, PromotionNotice, RESTORE_KIND, ROUND_IDS, RecoveryCommand, RecoveryRejection, RestorePoint,
     StageLateContents,
 };
-pub use reviews::{ReviewCommand, Reviews};
+pub use reviews::{LoginMeans, LoginUse, ReviewCommand, Reviews};
 pub use routes::{
     ActionKind, DESTINATIONS_MAX, Destination, Firing, NameRegex, NameRegexError, REMOVED_ROUTES_MAX,
     ROUTE_VERSIONS_MAX, Route, RouteCommand, RouteInput, RouteRejection, RouteVersion, RouteVersionKey, Routes,

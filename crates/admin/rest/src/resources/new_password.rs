@@ -8,7 +8,7 @@ use flotilla_model::{State, administrators, grants};
 
 use crate::Admin;
 use crate::error::ApiError;
-use crate::server::Versioned;
+use crate::server::{Caller, Versioned};
 
 /// Checks a password against the password policy, and returns the hash to store. `recent` finds the hashes that it must not match.
 pub(super) async fn hash_chosen(
@@ -23,13 +23,30 @@ pub(super) async fn hash_chosen(
     Ok(admin.parts().passwords.hash(password).await?)
 }
 
+/// Refuses a password that other staff have set, because it would no longer end with them.
+pub(super) async fn check_keeps_makers(
+    admin: &Admin,
+    caller: &Caller,
+    owner: &LoginName,
+    password: &str,
+) -> Result<(), ApiError> {
+    let credential = caller.credential.to_string();
+    let known = grants::password_known_to_others(&admin.view().state, owner, &caller.name, &credential);
+    match admin.parts().passwords.check_unused(known.into_iter().collect(), password).await {
+        Err(error @ CredentialError::UsedBefore) => Err(ApiError::from(error)
+            .remedy("another administrator knows this password: choose a new one, or omit it to keep the current one")),
+        other => Ok(other?),
+    }
+}
+
 /// Reads the latest state, because the previous password may just have been set through another node.
 pub(super) async fn recent_hashes(
     admin: &Admin,
     recent: impl FnOnce(&State) -> Option<Vec<String>>,
 ) -> Result<Vec<String>, ApiError> {
     if !administrators::remembers_passwords(&admin.view().state) {
-        return Ok(Vec::new());
+        // A leaver's password is forbidden even without a history.
+        return Ok(recent(&admin.view().state).unwrap_or_default());
     }
     Ok(recent(&admin.fresh_view().await?.state).unwrap_or_default())
 }
@@ -67,6 +84,6 @@ pub(super) fn require_readable_list(search: Result<(), CredentialError>) -> Resu
 /// Adds the credentials that outlast a new password to the response. `reset` is `None` if the change has set no password.
 pub(super) fn with_kept(admin: &Admin, reset: Option<LoginName>, mut response: Versioned<Done>) -> Versioned<Done> {
     let kept = reset.map(|owner| grants::kept_credentials(&admin.view().state, &owner));
-    response.document.still_valid = kept.iter().flatten().map(ToString::to_string).collect();
+    response.document.still_valid.extend(kept.iter().flatten().map(ToString::to_string));
     response
 }

@@ -111,6 +111,8 @@ async fn a_login_that_a_leaver_closes_is_reported_until_an_administrator_decides
     for done in [demotion, removal] {
         assert!(done.still_valid.is_empty() && done.remedies.concat().contains("password of ann"), "{done:?}");
     }
+    let repeated = root.put_account("ann", &document(json!({"password": "violet tractor marmalade"})), None).await;
+    assert!(repeated.unwrap_err().to_string().contains("is the current one"));
     let account = root.account("ann").await.unwrap();
     assert_eq!(account.login_state(), LoginState::Closed);
     assert!(account.login_refusals.concat().starts_with("ann cannot log in"));
@@ -119,5 +121,20 @@ async fn a_login_that_a_leaver_closes_is_reported_until_an_administrator_decides
     root.set_parameter("Access.keepLeaverCredentials", Some("administrator:dora"), None).await.unwrap();
     assert_eq!(states(&root, "ann").await, [LoginState::Enabled]);
     assert_eq!(reported().await, None);
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_demotion_lists_what_stays_valid() {
+    let harness = upgraded().await;
+    let root = harness.local();
+    root.set_parameter("Access.refuseLeaverCredentials", Some("false"), None).await.unwrap();
+    root.put_administrator("dora", &document(json!({"password": PASSWORD, "role": "administrator"}))).await.unwrap();
+    let dora = harness.with_password("dora", PASSWORD);
+    dora.put_account("ann", &document(json!({"password": PASSWORD})), None).await.unwrap();
+    root.put_administrator("erin", &document(json!({"password": PASSWORD, "role": "administrator"}))).await.unwrap();
+
+    let demotion = root.put_administrator("dora", &document(json!({"role": "auditor"}))).await.unwrap();
+    assert_eq!(demotion.still_valid, ["password of ann"]);
     harness.stop().await;
 }

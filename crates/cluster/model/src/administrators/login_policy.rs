@@ -1,12 +1,13 @@
 //! The company's rules for logins: how long a password is valid, which passwords may not be used again, and whether administrators need a
 //! second factor. The state keeps the dates and the hashes; the servers compare passwords and refuse logins.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
 use super::administrator::Administrator;
-use crate::grants::CredentialMaker;
+use crate::grants::{CredentialMaker, OwnedKind, refused_with};
 use crate::legacy;
 use crate::named::is_default;
 use crate::parameter_names::{
@@ -16,6 +17,7 @@ use crate::parameter_names::{
 use crate::parameters::Parameters;
 use crate::partners::Account;
 use crate::password::Password;
+use crate::reviews::LoginName;
 use crate::state::State;
 
 /// Bounds the size of a row, and the number of hashes that are computed for one new password.
@@ -36,6 +38,9 @@ pub struct PasswordRecord {
     /// The administrator or delegate who has set a partner's password.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) maker: Option<Box<CredentialMaker>>,
+    /// The makers of the credential with which an SSH key was added, by fingerprint. They outlast that credential.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) key_makers: BTreeMap<String, CredentialMaker>,
 }
 
 impl fmt::Debug for PasswordRecord {
@@ -102,9 +107,14 @@ impl PasswordPolicy {
     ) -> PasswordRecord {
         let set_ms = (self.age_max_ms > 0 && new.hash().is_some()).then_some(now_ms);
         let mut record = match old {
-            None => PasswordRecord { set_ms, former: Vec::new(), maker: None },
+            None => PasswordRecord { set_ms, ..PasswordRecord::default() },
             Some((password, record)) if password == new => record.clone(),
-            Some((password, record)) => PasswordRecord { set_ms, former: self.recent(password, record), maker: None },
+            Some((password, record)) => PasswordRecord {
+                set_ms,
+                former: self.recent(password, record),
+                maker: None,
+                key_makers: record.key_makers.clone(),
+            },
         };
         record.former.truncate(self.history.saturating_sub(1));
         record
@@ -159,15 +169,23 @@ pub fn password_expiry(state: &State, row: &Administrator) -> Option<PasswordExp
 
 /// The hashes that the account's next password must not match.
 pub fn recent_account_passwords(state: &State, row: &Account) -> Vec<String> {
-    partner_password_policy(state).recent(&row.password, &row.password_record)
+    let mut hashes = partner_password_policy(state).recent(&row.password, &row.password_record);
+    let refused = refused_with(state, &LoginName::Partner(row.name.clone()));
+    // The leaver would still know the password, although another person had entered it.
+    if hashes.is_empty() && refused.iter().any(|credential| credential.kind == OwnedKind::Password) {
+        hashes.extend(row.password.hash().map(str::to_owned));
+    }
+    hashes
 }
 
 /// The hashes that the administrator's next password must not match.
 pub fn recent_administrator_passwords(state: &State, row: &Administrator) -> Vec<String> {
-    administrator_password_policy(state).recent(&row.password, &row.password_record)
+    let mut hashes = administrator_password_policy(state).recent(&row.password, &row.password_record);
+    hashes.extend(row.given_password().filter(|_| row.needs_new_password()).map(str::to_owned));
+    hashes
 }
 
-/// Whether any rule forbids using a password again.
+/// Whether the rules for passwords keep a history.
 pub fn remembers_passwords(state: &State) -> bool {
     partner_password_policy(state).history > 0 || administrator_password_policy(state).history > 0
 }

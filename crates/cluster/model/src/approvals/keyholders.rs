@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{EMERGENCY_CREDENTIAL, LOCAL_CREDENTIAL, scim_holders};
 use crate::administrators::{Administrator, AdministratorRole};
-use crate::audit::Origin;
+use crate::audit::Author;
 use crate::command::Command;
 use crate::grants::CredentialMaker;
 use crate::ids::Sha256;
@@ -60,6 +60,10 @@ pub(crate) struct Sharing {
     /// The tokens and certificates that were created with a shared credential, by their names in the audit log.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     credentials: BTreeMap<String, Keyholders>,
+    /// The people with whom such a credential ends, if they are not all of its keyholders. The author of a password that was replaced
+    /// earlier is only a keyholder.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    makers: BTreeMap<String, BTreeSet<String>>,
 }
 
 /// The last password that somebody else has set. It stays after the owner has replaced it, so that nobody can return to it.
@@ -92,9 +96,26 @@ impl Administrator {
         self.password == Password::None && self.sharing.password.is_some()
     }
 
-    /// Whether the password that has ended with a leaver was already set at this time.
-    pub(crate) fn had_ended_password_at(&self, at_ms: u64) -> bool {
-        self.needs_new_password() && self.sharing.password.as_ref().is_some_and(|given| given.set_ms <= at_ms)
+    pub(crate) fn token_makers(&self, token: &crate::ApiToken) -> Vec<CredentialMaker> {
+        self.makers_of(&format!("{TOKEN}{}", token.name), &token.created_by, token.created_ms)
+    }
+
+    pub(crate) fn certificate_makers(
+        &self,
+        hash: &Sha256,
+        row: &crate::AdministratorCertificate,
+    ) -> Vec<CredentialMaker> {
+        self.makers_of(&certificate_name(hash), &row.created_by, row.created_ms)
+    }
+
+    /// The other people who may have made a token or certificate: its creator, and the makers of the credential that the creator used.
+    fn makers_of(&self, credential: &str, creator: &str, created_ms: u64) -> Vec<CredentialMaker> {
+        let holders = self.sharing.credentials.get(credential).map(|holders| &holders.names);
+        let recorded = self.sharing.makers.get(credential).or(holders);
+        let mut names: BTreeSet<&str> = recorded.into_iter().flatten().map(String::as_str).collect();
+        names.insert(creator);
+        names.remove(self.name.as_str());
+        names.into_iter().map(|name| CredentialMaker::at(name, created_ms)).collect()
     }
 
     /// The last other author of a local password, as the end of a sentence. That author may also have chosen its replacement.
@@ -114,7 +135,8 @@ impl Administrator {
 }
 
 /// The administrator's name; `None` for a caller with a node's folder.
-pub(crate) fn name_of<'a>((origin, credential): (&'a Origin, &str)) -> Option<&'a str> {
+pub(crate) fn name_of(by: Author<'_>) -> Option<&str> {
+    let (origin, credential) = by;
     let is_local = credential.starts_with(LOCAL_CREDENTIAL) || credential.starts_with(EMERGENCY_CREDENTIAL);
     (!is_local).then_some(origin.who.as_str())
 }
@@ -128,7 +150,7 @@ pub(crate) fn administrator_named<'a>(state: &'a State, name: &str) -> Option<&'
 }
 
 /// The people who may hold the credential of this caller.
-pub(super) fn keyholders(state: &State, by: (&Origin, &str)) -> Keyholders {
+pub(super) fn keyholders(state: &State, by: Author<'_>) -> Keyholders {
     name_of(by).map_or_else(Keyholders::unknown, |owner| keyholders_of(state, owner, by.1))
 }
 
@@ -232,9 +254,42 @@ pub(super) fn traced(state: &State, mut holders: Keyholders, owner: &str, since_
     holders
 }
 
+/// The other people who may have made the caller's credential. An approved change has those of its request.
+pub(crate) fn co_makers(state: &State, caller: &str, credential: &str) -> Vec<CredentialMaker> {
+    if let Some(of_draft) = &state.configuration.drafted_co_makers {
+        return of_draft.clone();
+    }
+    if let Some(request) = super::gate::request_in(state, credential) {
+        return request.outline.co_makers.clone();
+    }
+    let row = administrator_named(state, caller).filter(|_| state.formats().has(crate::Feature::StaffPermits));
+    let Some(row) = row else { return Vec::new() };
+    let makers = if let Some((creator, created_ms)) = creation_of(state, caller, credential) {
+        row.makers_of(credential, creator, created_ms)
+    } else {
+        // A password ends with its authors, so one that still works was set after any of them had left.
+        let is_earlier = |maker: &CredentialMaker| keeps_password_authors(state) && maker.has_left(state, None);
+        row.password_makers().into_iter().filter(|maker| !is_earlier(maker)).collect()
+    };
+    makers.into_iter().filter(|maker| maker.name != caller && maker.name != LOCAL_CREATOR).collect()
+}
+
+/// The hash of the last password that staff have set for `owner`, if it would lose an author when `caller` entered it again.
+pub(crate) fn password_from_others(
+    state: &State,
+    owner: &AccountName,
+    caller: &str,
+    credential: &str,
+) -> Option<String> {
+    let given = state.administrators.get(owner)?.sharing.password.as_ref().filter(|_| keeps_password_authors(state))?;
+    let authors =
+        if caller == owner.as_str() { Keyholders::named(caller) } else { keyholders_of(state, caller, credential) };
+    if given.by.names.is_subset(&authors.names) { None } else { given.password.hash().map(str::to_owned) }
+}
+
 /// Records who has seen the password, token or certificate that a command has just stored. `recorded` has the author's keyholders from
 /// before the command.
-pub(super) fn note_sharing(state: &mut State, by: (&Origin, &str), recorded: Option<Keyholders>, command: &Command) {
+pub(super) fn note_sharing(state: &mut State, by: Author<'_>, recorded: Option<Keyholders>, command: &Command) {
     use Command as C;
     let (owner, credential) = match command {
         C::Administrators(PutAdministrator { name, password: Some(Password::Hash(_)), .. })
@@ -248,7 +303,7 @@ pub(super) fn note_sharing(state: &mut State, by: (&Origin, &str), recorded: Opt
         }
         C::Integrations(crate::PutIntegration { .. }) | C::Configuration(crate::CommitBatch { .. }) => {
             let author = recorded.unwrap_or_else(|| keyholders(state, by));
-            return scim_holders::note_new_tokens(state, &by.0.who, &author);
+            return scim_holders::note_new_tokens(state, by, &author);
         }
         _ => return,
     };
@@ -267,7 +322,13 @@ pub(super) fn note_sharing(state: &mut State, by: (&Origin, &str), recorded: Opt
         Some(credential) => {
             let stays = |other: &str| other != credential && creation_of(state, owner.as_str(), other).is_some();
             sharing.credentials.retain(|other, _| stays(other));
+            sharing.makers.retain(|other, _| stays(other));
             if holders.is_shared() {
+                let others = co_makers(state, &by.0.who, by.1).into_iter().map(|maker| maker.name);
+                let makers: BTreeSet<String> = others.chain([by.0.who.clone()]).collect();
+                if makers != holders.names && state.formats().has(crate::Feature::StaffPermits) {
+                    sharing.makers.insert(credential.clone(), makers);
+                }
                 sharing.credentials.insert(credential, holders);
             }
         }

@@ -2,49 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
-use super::makers::{administers, leaver_behind_address, role_covers};
+use super::CredentialMaker;
+use super::makers::{administers, leaver_behind_address};
 use super::owned_credentials::{OwnedCredential, OwnedKind, names_in_words};
-use crate::approvals::{LOCAL_CREATOR, administrator_named};
+use crate::approvals::administrator_named;
 use crate::parameter_names::{KEEP_LEAVER_CREDENTIALS, REFUSE_LEAVER_CREDENTIALS};
 use crate::reviews::LoginName;
-use crate::{AccountName, Feature, State, Step};
-
-/// The person who has set a credential.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct CredentialMaker {
-    pub(crate) name: String,
-    /// An administrator who was added after this time is a namesake.
-    known_ms: u64,
-}
-
-impl CredentialMaker {
-    pub(crate) fn at(name: &str, known_ms: u64) -> Self {
-        Self { name: name.to_owned(), known_ms }
-    }
-
-    /// The value to record for a command's author. `None` unless the author is an administrator or delegate.
-    pub(crate) fn of(state: &State, author: &str) -> Option<Self> {
-        let row = administrator_named(state, author).filter(|_| state.formats().has(Feature::StaffPermits))?;
-        Some(Self::at(author, row.created_ms))
-    }
-
-    /// Whether the maker could no longer set a credential of the account, or with `None` one of the cluster.
-    pub(crate) fn has_left(&self, state: &State, account: Option<&AccountName>) -> bool {
-        match administrator_named(state, &self.name) {
-            Some(row) => {
-                let is_staff = (row.enabled || (row.is_dormant && account.is_some())) && !row.password.is_gone();
-                let may_set = role_covers(state, row, account)
-                    || account.is_some_and(|account| state.administrators.looks_after(row, account));
-                row.created_ms > self.known_ms || !is_staff || !may_set
-            }
-            // Partners and directories have a space in their names as authors.
-            None => self.name != LOCAL_CREATOR && AccountName::parse(&self.name).is_ok(),
-        }
-    }
-}
+use crate::{AccountName, ApiToken, Sha256, State, Step};
 
 /// A credential whose maker has left.
 pub struct LeftCredential {
@@ -56,15 +20,16 @@ fn password_and_keys(state: &State, name: &AccountName) -> Vec<LeftCredential> {
     let account = state.partners.account_of(name);
     let mut found = Vec::new();
     let maker = state.partners.login_row(name).and_then(|row| row.password_record.maker.as_ref());
-    if let Some(maker) = maker.filter(|maker| maker.has_left(state, Some(account))) {
+    for maker in maker.into_iter().flat_map(|maker| maker.leavers(state, Some(account))) {
         found.push(LeftCredential {
             maker: maker.name.clone(),
             credential: OwnedCredential::new(OwnedKind::Password, ""),
         });
     }
     for key in state.partners.ssh_keys_of(name) {
-        if CredentialMaker::at(&key.added_by, key.added_ms).has_left(state, Some(account)) {
-            found.push(LeftCredential { maker: key.added_by.clone(), credential: OwnedCredential::of_key(key) });
+        let maker = state.partners.key_maker(name, key);
+        for leaver in maker.leavers(state, Some(account)) {
+            found.push(LeftCredential { maker: leaver.name.clone(), credential: OwnedCredential::of_key(key) });
         }
     }
     found
@@ -81,7 +46,7 @@ fn of_login(state: &State, name: &AccountName) -> Vec<LeftCredential> {
     found
 }
 
-fn refuses_left_credentials(state: &State) -> bool {
+pub(super) fn refuses_left_credentials(state: &State) -> bool {
     state.parameters.effective(REFUSE_LEAVER_CREDENTIALS, None).is_some_and(|row| row.value == "true")
 }
 
@@ -132,55 +97,46 @@ pub(crate) fn is_closed_after_leaver(state: &State, login: &AccountName) -> bool
     refuses_left_credentials(state) && password_and_keys(state, login).iter().any(|left| left.closes(state, login))
 }
 
-/// Whether an API token or a client certificate is refused because a leaver has made it for a colleague, or may have made it with the
-/// colleague's password.
-pub fn is_refused_after_leaver(state: &State, owner: &AccountName, created_by: &str, created_ms: u64) -> bool {
-    let is_from_leaver = if created_by == owner.as_str() {
-        state.administrators.get(owner).is_some_and(|row| row.had_ended_password_at(created_ms))
-    } else {
-        CredentialMaker::at(created_by, created_ms).has_left(state, None)
-    };
-    is_from_leaver && refuses_left_credentials(state)
+/// Whether the token is refused because a leaver has made it, or had set the credential with which it was made.
+pub fn is_token_of_leaver(state: &State, token: &ApiToken) -> bool {
+    state.administrators.get(&token.owner).is_some_and(|owner| refuses_any(state, &owner.token_makers(token)))
 }
 
-/// The remedy for the tokens and certificates that were made with a password that has ended.
-fn suspended_with_password(state: &State, owner: &AccountName) -> Option<String> {
-    let is_suspended = |holder: &AccountName, created_by: &str, created_ms: u64| {
-        holder == owner && created_by == owner.as_str() && is_refused_after_leaver(state, owner, created_by, created_ms)
+/// Like [`is_token_of_leaver`], for a client certificate.
+pub fn is_certificate_of_leaver(state: &State, hash: &Sha256) -> bool {
+    let Some(row) = state.administrators.certificates().get(hash) else { return false };
+    state.administrators.get(&row.owner).is_some_and(|owner| refuses_any(state, &owner.certificate_makers(hash, row)))
+}
+
+fn refuses_any(state: &State, makers: &[CredentialMaker]) -> bool {
+    makers.iter().any(|maker| maker.has_left(state, None)) && refuses_left_credentials(state)
+}
+
+/// The owner's credentials that do not work because they come from leavers.
+pub(crate) fn refused_with(state: &State, owner: &LoginName) -> Vec<OwnedCredential> {
+    let is_refused = |left: &LeftCredential| match owner {
+        LoginName::Partner(name) => left.closes(state, name),
+        LoginName::Administrator(_) => left.credential.kind != OwnedKind::Password && refuses_left_credentials(state),
     };
-    let mut suspended = Vec::new();
-    for row in state.administrators.api_tokens().values() {
-        if is_suspended(&row.owner, &row.created_by, row.created_ms) {
-            suspended.push(OwnedCredential::new(OwnedKind::ApiToken, &row.name));
-        }
-    }
-    let certificates = state.administrators.certificates().iter();
-    for (hash, _) in certificates.filter(|(_, row)| is_suspended(&row.owner, &row.created_by, row.created_ms)) {
-        suspended.push(OwnedCredential::new(OwnedKind::Certificate, hash));
-    }
-    let names = names_in_words(&suspended)?;
-    Some(format!(
-        "these credentials are refused until {owner} has a new password; first remove those that the leaver may hold: {names}"
-    ))
+    left_with(state, owner).into_iter().filter(is_refused).map(|left| left.credential).collect()
 }
 
 fn of_administrator(state: &State, name: &AccountName) -> Vec<LeftCredential> {
     let all = &state.administrators;
+    let Some(owner) = all.get(name) else { return Vec::new() };
     let mut made = Vec::new();
-    for maker in all.get(name).into_iter().flat_map(crate::Administrator::password_makers) {
+    for maker in owner.password_makers() {
         made.push((maker, OwnedCredential::new(OwnedKind::Password, "")));
     }
     for (hash, row) in all.certificates().iter().filter(|(_, row)| row.owner == *name) {
-        made.push((
-            CredentialMaker::at(&row.created_by, row.created_ms),
-            OwnedCredential::new(OwnedKind::Certificate, hash),
-        ));
+        for maker in owner.certificate_makers(hash, row) {
+            made.push((maker, OwnedCredential::new(OwnedKind::Certificate, hash)));
+        }
     }
     for row in all.api_tokens().values().filter(|row| row.owner == *name) {
-        made.push((
-            CredentialMaker::at(&row.created_by, row.created_ms),
-            OwnedCredential::new(OwnedKind::ApiToken, &row.name),
-        ));
+        for maker in owner.token_makers(row) {
+            made.push((maker, OwnedCredential::new(OwnedKind::ApiToken, &row.name)));
+        }
     }
     made.retain(|(maker, _)| maker.name != name.as_str() && maker.has_left(state, None));
     made.into_iter().map(|(maker, credential)| LeftCredential { maker: maker.name, credential }).collect()
@@ -196,6 +152,16 @@ pub fn left_with(state: &State, owner: &LoginName) -> Vec<LeftCredential> {
 
 /// Everything that one leaver has set for others and that is not refused, in words. Reads all logins.
 pub fn left_by(state: &State, maker: &str) -> Vec<String> {
+    let mut found = credentials_left_by(state, maker);
+    if !administers(state, maker, None) {
+        let recipients = link_recipients(state).into_iter();
+        found.extend(recipients.map(|to| format!("recipient {to} of a share step (its author is in the audit log)")));
+    }
+    found
+}
+
+/// The part of [`left_by`] whose maker is recorded. It is empty for a person who has lost no right.
+pub fn credentials_left_by(state: &State, maker: &str) -> Vec<String> {
     let providers = state.integrations.iter().filter(|(_, row)| row.scim_leaver(state) == Some(maker));
     let mut found: Vec<_> =
         providers.map(|(name, _)| format!("any SCIM token of {name} (can now only withdraw access)")).collect();
@@ -208,10 +174,6 @@ pub fn left_by(state: &State, maker: &str) -> Vec<String> {
         let own = of_login(state, &row.name).into_iter().filter(|left| left.maker == maker);
         let own = own.filter(|left| !left.closes(state, &row.name));
         found.extend(own.map(|left| format!("{} of {}", left.credential, row.name)));
-    }
-    if !administers(state, maker, None) {
-        let recipients = link_recipients(state).into_iter();
-        found.extend(recipients.map(|to| format!("recipient {to} of a share step (its author is in the audit log)")));
     }
     found
 }
@@ -233,8 +195,11 @@ fn link_recipients(state: &State) -> BTreeSet<String> {
 pub fn dormant_makers(state: &State) -> Vec<String> {
     let has_set_any = |name: &String| {
         state.all_logins().filter(|login| login.is_enabled()).any(|login| {
-            login.row.password_record.maker.as_ref().is_some_and(|maker| maker.name == *name)
-                || state.partners.ssh_keys_of(login.name()).any(|key| key.added_by == *name)
+            login.row.password_record.maker.as_ref().is_some_and(|maker| maker.includes(name))
+                || state
+                    .partners
+                    .ssh_keys_of(login.name())
+                    .any(|key| state.partners.key_maker(login.name(), key).includes(name))
         })
     };
     let dormant = state.administrators.values().filter(|row| row.is_dormant);
@@ -252,14 +217,15 @@ pub fn remedies_after(state: &State, leaver: &str) -> Vec<String> {
         let reset = format!("run 'flotilla admin set {name} --new-password'");
         if row.needs_new_password() {
             remedies.push(format!("the password of {name} ends with the leaver who has set it: {reset}"));
-            remedies.extend(suspended_with_password(state, name));
         } else if has(&of_administrator(state, name), OwnedKind::Password) {
             remedies.push(format!("{leaver} may still know the password of {name}: {reset}"));
         }
-        let left = of_administrator(state, name);
-        if refuses_left_credentials(state) && (has(&left, OwnedKind::ApiToken) || has(&left, OwnedKind::Certificate)) {
+        let mut left = of_administrator(state, name);
+        left.retain(|one| one.maker == leaver && one.credential.kind != OwnedKind::Password);
+        let left: Vec<_> = left.into_iter().map(|one| one.credential).collect();
+        if let Some(names) = names_in_words(&left).filter(|_| refuses_left_credentials(state)) {
             remedies.push(format!(
-                "the tokens and certificates that {leaver} has made for {name} are refused: replace them"
+                "replace these credentials of {name}, which are refused because {leaver} may hold them: {names}"
             ));
         }
     }

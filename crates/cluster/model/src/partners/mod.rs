@@ -7,13 +7,15 @@
 //! | `account_import` | many new accounts in one step |
 //! | `account_settings`, `folder_rights` | settings, and how an account inherits them |
 //! | `declared_folders` | folders with a title, a direction and accepted names |
-//! | `login`, `login_changes`, `login_use` | the logins of an account; the rules for further ones; their last use |
+//! | `login`, `login_changes` | the logins of an account; the rules for further ones |
 //! | `access` | login restrictions: addresses, expiry and protocols |
 //! | `aliases` | further names of a login |
 //! | `group` | groups |
 //! | `receivers`, `vacancies` | the account that has a name or a variable; the names and variables that accounts have given up |
 //! | `session` | logins with a browser |
-//! | `ssh` | keys and second factors |
+//! | `ssh` | SSH keys |
+//! | `second_factor` | second factors and recovery codes |
+//! | `key_makers` | the person behind an SSH key |
 //! | `directory_refusals` | wrong passwords of directory users |
 //! | `delegate_locks` | the lock-outs that a delegate may lift |
 //! | `draft_inputs` | the tables that the draft of a batch sees |
@@ -32,11 +34,12 @@ mod directory_refusals;
 mod draft_inputs;
 mod folder_rights;
 mod group;
+mod key_makers;
 mod login;
 mod login_changes;
-mod login_use;
 mod receivers;
 mod rejection;
+mod second_factor;
 mod session;
 pub(crate) mod snapshot;
 mod ssh;
@@ -68,13 +71,12 @@ pub use group::PartnerGroup;
 pub(crate) use group::{check_shared_folder, make_shared_folder};
 pub use login::{Login, LoginKind, LoginOf};
 pub use login_changes::LOGINS_MAX;
-pub(crate) use login_use::note_login;
-pub use login_use::{LoginMeans, LoginUse};
 pub use receivers::{ReceiverError, ReceiverKey};
 pub use rejection::PartnerRejection;
+pub use second_factor::PartnerFactor;
 pub use session::{PartnerSession, PartnerSessions};
 pub(crate) use ssh::action_for_access;
-pub use ssh::{PartnerFactor, SshAccessChange, SshKey};
+pub use ssh::{SshAccessChange, SshKey};
 
 /// The partners' accounts, groups, keys and sessions.
 #[derive(Clone, Default)]
@@ -82,7 +84,6 @@ pub struct Partners {
     accounts: Accounts,
     /// Further logins. Sessions, keys, second factors and uses are stored under a login's name.
     logins: Accounts,
-    login_uses: Table<AccountName, LoginUse>,
     groups: IndexedTable<GroupName, PartnerGroup>,
     sessions: PartnerSessions,
     ssh_keys: Table<(AccountName, String), SshKey>,
@@ -135,7 +136,6 @@ impl Partners {
                 table.insert(row);
             }
         }
-        self.login_uses.change_all(|row| by.redate(&mut row.at_ms));
         let mut sessions = Table::clone(&self.sessions);
         sessions.change_all(|row| by.redate_with(&mut row.created_ms, Some(&mut row.expires_ms)));
         self.sessions = sessions.into();

@@ -122,6 +122,7 @@ pub async fn restore_late_files(
         has_only_copies: receivers.has_only_copies,
         assumes_no_other_restore: old.is_complete,
         can_trust_guards: has_whole_memory && is_only_doubt,
+        uncounted_downloads: uncounted_downloads(&old, &new),
         items,
         recovery: report_of(&old, &new, receivers.unnoted_folders),
     };
@@ -131,6 +132,11 @@ pub async fn restore_late_files(
 async fn inspect(folders: &Arc<OldFolders>, test: fn(&[DataDir]) -> bool) -> Result<bool, PromoteError> {
     let folders = Arc::clone(folders);
     blocking(move |_| Ok(test(&folders.dirs))).await
+}
+
+fn uncounted_downloads(old: &OldSiteState, new: &State) -> Vec<String> {
+    let rows = old.uncounted_downloads(new).into_iter();
+    rows.map(|row| format!("{}/{} at {:.0}", row.account, row.path, from_ms(row.at_ms))).collect()
 }
 
 fn report_of(old: &OldSiteState, new: &State, unnoted_folders: usize) -> recovery::RecoveryReport {
@@ -372,8 +378,8 @@ impl Restore<'_> {
 
     async fn supply(&mut self, contents: Vec<(BlobId, u64, Sha256)>) -> Result<(), ClientError> {
         let restore = &*self;
-        let uploads = stream::iter(contents).map(|one| async move {
-            Ok::<_, ClientError>((one.0, repeated(async || restore.upload(one).await).await?))
+        let uploads = stream::iter(contents).map(|(id, length, sha256)| async move {
+            Ok::<_, ClientError>((id, repeated(async || restore.upload(id, length, sha256).await).await?))
         });
         let results: Result<Vec<_>, ClientError> = uploads.buffer_unordered(UPLOADS_MAX).try_collect().await;
         self.unreadable.extend(results?.into_iter().filter_map(|(id, failure)| Some((id, failure?))));
@@ -381,7 +387,7 @@ impl Restore<'_> {
     }
 
     /// Returns the reason if the old folders cannot supply the contents.
-    async fn upload(&self, (id, length, sha256): (BlobId, u64, Sha256)) -> Result<Option<String>, ClientError> {
+    async fn upload(&self, id: BlobId, length: u64, sha256: Sha256) -> Result<Option<String>, ClientError> {
         let (contents, (sender, mut receiver)) = (Arc::clone(&self.contents), mpsc::channel(2));
         let reading = tokio::task::spawn_blocking(move || {
             let failure = contents.copy(id, &mut PieceWriter(&sender)).err().filter(|_| !sender.is_closed());
