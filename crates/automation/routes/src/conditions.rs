@@ -193,7 +193,7 @@ pub fn would_lose_files(steps: &[Step], index: usize, is_excluded: impl Fn(usize
         }
         _ => StepEffects::of(step).deletes == Deletes::Files,
     };
-    let delivers = |step: &Step| StepEffects::of(step).delivers || step.webhook().is_some();
+    let delivers = |step: &Step| StepEffects::of(step).delivers || step.passes_file_on();
     let mut deliveries = (0..index).filter(|earlier| delivers(&steps[*earlier])).peekable();
     deletes && deliveries.peek().is_some() && deliveries.all(is_excluded)
 }

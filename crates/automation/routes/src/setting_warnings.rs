@@ -8,7 +8,7 @@ use flotilla_timetable::Holidays;
 use crate::afterwards::afterwards_of;
 use crate::converting::may_convert_twice;
 use crate::kinds::begins_with_bare_m;
-use crate::{CommandStep, RenameStep, ScheduleStep, SelectStep, StepChange, Times};
+use crate::{CommandStep, ScheduleStep, SelectStep, StepChange, Times};
 
 /// A week, less a margin for several runs on one day and for daylight saving.
 const LONG_GAP_MS: u64 = 6 * 86_400_000;
@@ -25,10 +25,6 @@ pub fn setting_warnings(steps: &[Step]) -> Vec<String> {
                 warnings.extend(second_conversion(steps, &select));
             }
             StepChange::Command(command) => warnings.extend(private_folder(&command)),
-            StepChange::Rename(RenameStep(place)) if place.account.is_some() => warnings.push(
-                "rename into another account skips the checks before a delivery, and can repeat one: use move"
-                    .to_owned(),
-            ),
             _ => {}
         }
     }
@@ -113,8 +109,6 @@ mod tests {
             ("select names=*.csv,*.txt; convert to=037 name={stem}.e", None),
             ("command program=a arguments=/tmp/out", Some("/tmp is private")),
             ("command program=a arguments=/srv/tmp", None),
-            ("rename account=ledger name=a", Some("use move")),
-            ("rename name=a; move account=ledger", None),
             ("schedule cron=@daily; fetch site=a deletes; select; delete", Some("at the site")),
             ("schedule cron=@daily; fetch site=a deletes", None),
             ("decrypt keys=ours; decompress; publish as_members", Some("decrypted files")),

@@ -92,7 +92,7 @@ impl<'a> TestRun<'a> {
             }
             self.result.steps.push(TestedStep { step: index, kind: step.kind().to_owned(), outcome, detail, files });
         }
-        if self.log.view().state.runs.has_excluded_every_delivery(&self.work.event) {
+        if self.log.view().state.has_excluded_every_delivery(&self.work.event) {
             self.result
                 .remarks
                 .push("The conditions exclude every delivery, so a real run would deliver nothing.".to_owned());

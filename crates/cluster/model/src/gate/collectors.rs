@@ -21,7 +21,10 @@ impl AccountHop {
     fn of(step: &Step) -> Option<Self> {
         match step {
             Step::Publish { account, .. } => Some(Self { account: Some(account.clone()), starts_route: false }),
-            Step::Action { kind: kind @ (ActionKind::Publish | ActionKind::Copy | ActionKind::Move), settings } => {
+            Step::Action {
+                kind: kind @ (ActionKind::Publish | ActionKind::Copy | ActionKind::Move | ActionKind::Rename),
+                settings,
+            } => {
                 let settings: serde_json::Value = serde_json::from_str(settings).ok()?;
                 let named = settings["account"].as_str();
                 let account = named.and_then(|name| AccountName::parse(name).ok());

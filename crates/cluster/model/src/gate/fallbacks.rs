@@ -91,7 +91,7 @@ impl Passage<'_> {
                 && is_failure_step(self.event, record.step)
                 && self.event.route.steps[record.step as usize].passes_file_on()
         };
-        record.is_fallback && self.step.kind() != "move" && !is_of_this_pass()
+        record.is_fallback && !self.step.is_move() && !is_of_this_pass()
     }
 
     /// The recipients at which a release of the file has shown all recorded copies.

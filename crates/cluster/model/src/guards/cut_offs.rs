@@ -13,7 +13,7 @@ pub(crate) fn missed_cut_off(state: &State, event: &EventRecord, step: u32, now_
     let runs = &state.runs;
     let cut_offs = &runs.run_notes(event.id)?.cut_offs_ms;
     let missed_ms = cut_offs.iter().copied().filter(|at_ms| *at_ms <= now_ms).max()?;
-    let delivers = event.route.steps.get(step as usize).is_some_and(Step::passes_file_on);
+    let delivers = event.route.steps.get(step as usize).is_some_and(|step: &Step| step.passes_file_on_in(state));
     let known = runs.deliveries(event.id, step);
     let is_open = known.delivered().count() < runs.work_files(event).len() && known.in_doubt().next().is_none();
     // The events of several destinations check the time themselves.

@@ -26,7 +26,8 @@ fn unpassed_route<'a>(state: &'a State, row: &'a Transfer) -> Option<&'a Route> 
     let rest = &route.steps[route.steps.iter().rposition(Step::is_check)?..];
     // Positions change with the route, so the proof is the report of a kind of step that occurs only after the checks.
     let count = |kind: &str| route.steps.iter().filter(|step| step.kind() == kind).count();
-    let is_only_later = |kind: &str| passing_steps(rest).filter(|step| step.kind() == kind).count() == count(kind);
+    let later = || passing_steps(rest).filter(|step| step.passes_file_on_in(state));
+    let is_only_later = |kind: &str| later().filter(|step| step.kind() == kind).count() == count(kind);
     let has_passed = row.steps.iter().any(|report| count(&report.kind) > 0 && is_only_later(&report.kind));
     (!has_passed).then_some(&**route)
 }
@@ -55,7 +56,7 @@ pub fn is_withheld(state: &State, transfer: TransferId, route: Option<&Route>) -
         return true;
     }
 
-    let delivers = || route.is_none_or(|route| passing_steps(&route.steps).next().is_some());
+    let delivers = || route.is_none_or(|route| passing_steps(&route.steps).any(|step| step.passes_file_on_in(state)));
     let Some(row) = state.transfer(transfer) else { return state.gate.is_unasked(transfer) && delivers() };
     if state.formats().has(crate::Feature::DeliveryGate) && !state.gate.is_adopting() {
         return crate::links::is_unasked(state, row) && delivers();

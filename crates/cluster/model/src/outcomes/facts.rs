@@ -65,7 +65,7 @@ pub(crate) fn note_place(state: &mut State, one: &WorkFile) {
 }
 
 pub(crate) fn note_selection(state: &mut State, event: &EventRecord, step: u32, files: &[WorkFile]) {
-    let delivers = event.route.delivers_after(step as usize);
+    let delivers = event.route.delivers_after(state, step as usize);
     for one in files {
         note_place(state, one);
         change(state, &event.account, one.file.transfer, |_, row| {
@@ -144,7 +144,7 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
     let is_past = steps.last().is_some_and(|(last, _)| is_completed || *last < state.runs.open_step(event));
     let only_processes = is_completed && passing_steps(&event.route.steps).next().is_none();
     // A webhook or a copy may only announce a file that a schedule is going to send.
-    let is_last_run = steps.iter().any(|(_, step)| matches!(step.kind(), "send" | "publish" | "move"));
+    let is_last_run = steps.iter().any(|(_, step)| matches!(step.kind(), "send" | "publish") || step.is_move());
     let finished = transfers::delivered_files(state, event);
     // The end of another run may have taken this name from the places of a resubmitted file.
     let own_place = event.file().map(|file| WorkFile { account: event.account.clone(), file: file.clone() });

@@ -54,7 +54,8 @@ pub(super) fn resubmit_transfer(
         let owed = former
             .and_then(|former| state.queue.events.get(&former))
             .map(|former| transfers::owed_steps(state, former));
-        transfers::change_mark(state, id, MarkChange::new_steps(owed.unwrap_or_default(), &route.steps));
+        let change = MarkChange::new_steps(state, owed.unwrap_or_default(), &route.steps);
+        transfers::change_mark(state, id, change);
     }
     // A row from the archive gets its failure back only in the log.
     let has_failed = gate::is_active(state) && state.transfers.get(&id).is_some_and(|row| row.state.is_failure());

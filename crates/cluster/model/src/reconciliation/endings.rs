@@ -186,7 +186,7 @@ pub(crate) fn note_unmet_condition(state: &mut State, event: &EventRecord, step:
     let last = runs::governed_steps(&event.route.steps, step as usize).end as u32 - 1;
     let affected = Affected::Steps { run: event.id, first: step, last, destination: None };
     let files = present_transfers(state, event);
-    if state.runs.has_excluded_every_delivery(event) {
+    if state.has_excluded_every_delivery(event) {
         end(state, files, affected, ClosureKind::Skipped, "the file meets none of the conditions for a delivery");
     } else {
         end(state, files, affected, ClosureKind::Void, "");

@@ -51,7 +51,7 @@ enum Reached {
     BySchedule,
 }
 
-/// The settings of `select`, `wait-for`, `copy` and `move` that tell which files a route reaches, and where they go.
+/// The settings of `select`, `wait-for`, `copy`, `move` and `rename` that tell which files a route reaches, and where they go.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Reach {
@@ -92,21 +92,33 @@ pub fn with_wildcards(template: &str) -> String {
 }
 
 impl Step {
-    /// The other account into which a `copy` or a `move` puts its files.
+    /// The other account into which a `copy`, a `move` or a `rename` puts its files.
     pub(crate) fn receiving_account(&self) -> Option<super::Destination> {
-        let Self::Action { kind: ActionKind::Copy | ActionKind::Move, settings } = self else { return None };
+        let Self::Action { kind: ActionKind::Copy | ActionKind::Move | ActionKind::Rename, settings } = self else {
+            return None;
+        };
         Some(super::Destination { name: Reach::of(settings).account?, is_account: true })
     }
 
     /// Whether the step gives the file to a site, another account, a program or a webhook. A mail only tells of the file.
     pub fn passes_file_on(&self) -> bool {
         match self {
-            Self::Action { kind: ActionKind::Copy | ActionKind::Move, settings } => {
+            Self::Action { kind: ActionKind::Copy | ActionKind::Move | ActionKind::Rename, settings } => {
                 Reach::of(settings).account.is_some()
             }
             Self::Action { kind: ActionKind::Notify, .. } => false,
             _ => self.is_delivery(),
         }
+    }
+
+    /// [`Self::passes_file_on`] for the rules that release 0.10 applies too. Its nodes overlook `rename`, and all nodes must agree.
+    pub(crate) fn passes_file_on_in(&self, state: &State) -> bool {
+        self.passes_file_on() && (self.kind() != "rename" || state.formats().has(crate::Feature::DeliveryGate))
+    }
+
+    /// Whether the step is a `move`, or a `rename` that acts as one because it names an account.
+    pub(crate) fn is_move(&self) -> bool {
+        self.kind() == "move" || (self.kind() == "rename" && self.passes_file_on())
     }
 }
 
@@ -122,7 +134,7 @@ impl Route {
     }
 
     /// How a run of this route reaches a file that has not started it. A schedule that only cleans up does not take a file.
-    fn reach_of(&self, path: &FilePath) -> Option<Reached> {
+    fn reach_of(&self, path: &FilePath, delivers_after: impl Fn(usize) -> bool) -> Option<Reached> {
         let of_step = |(index, step): (usize, &Step)| match step {
             Step::Action { kind: ActionKind::WaitFor, settings } => {
                 let reach = Reach::of(settings);
@@ -134,7 +146,7 @@ impl Route {
             }
             Step::Action { kind: ActionKind::Select, settings } => {
                 let reach = Reach::of(settings);
-                let takes = reach.fetched_before.is_none() && reach.covers(path, "") && self.delivers_after(index);
+                let takes = reach.fetched_before.is_none() && reach.covers(path, "") && delivers_after(index);
                 takes.then_some(if self.selector().is_some() { Reached::AfterTrigger } else { Reached::BySchedule })
             }
             _ => None,
@@ -144,14 +156,19 @@ impl Route {
 
     /// Whether a run of this route may deliver a file that has not started it.
     pub(crate) fn takes(&self, path: &FilePath) -> bool {
-        self.reach_of(path).is_some_and(|reached| reached != Reached::AsTrigger)
+        let delivers_after = |index| self.deliveries_after(index).next().is_some();
+        self.reach_of(path, delivers_after).is_some_and(|reached| reached != Reached::AsTrigger)
     }
 
     /// Whether a step passes on the files that the step at `index` has selected.
-    pub(crate) fn delivers_after(&self, index: usize) -> bool {
+    pub(crate) fn delivers_after(&self, state: &State, index: usize) -> bool {
+        self.deliveries_after(index).any(|step| step.passes_file_on_in(state))
+    }
+
+    fn deliveries_after(&self, index: usize) -> impl Iterator<Item = &Step> {
         let later = self.steps.get(index + 1..).unwrap_or_default();
         let end = later.iter().position(|step| step.kind() == "select").unwrap_or(later.len());
-        passing_steps(&later[..end]).next().is_some()
+        passing_steps(&later[..end])
     }
 }
 
@@ -188,7 +205,7 @@ pub(crate) fn why_unrouted(state: &State, account: &AccountName, file: &RouteInp
 fn reach(state: &State, account: &AccountName, path: &FilePath) -> Option<Reached> {
     let is_old = migration::is_flow_old(state, account);
     let running = all_routes_of(state, account).filter(|route| !is_old || route.passes_on());
-    running.filter_map(|route| route.reach_of(path)).max()
+    running.filter_map(|route| route.reach_of(path, |index| route.delivers_after(state, index))).max()
 }
 
 /// The mark of a file that starts no route, if a run of its account is set up to select it.

@@ -9,6 +9,7 @@ use super::Runs;
 use crate::outcome::Rejection;
 use crate::queue::EventRecord;
 use crate::routes::{ActionKind, Step};
+use crate::state::State;
 
 /// Whether the step is a `when` that tests values, as opposed to the one that selects the route.
 pub fn is_condition(steps: &[Step], index: usize) -> bool {
@@ -34,9 +35,22 @@ pub fn condition_of(steps: &[Step], index: usize) -> Option<usize> {
 
 /// Whether the route passes files on, but only in steps for which `is_skipped` is true.
 pub fn skips_every_delivery(steps: &[Step], is_skipped: impl Fn(usize) -> bool) -> bool {
+    skips_all(steps, Step::passes_file_on, is_skipped)
+}
+
+fn skips_all(steps: &[Step], delivers: impl Fn(&Step) -> bool, is_skipped: impl Fn(usize) -> bool) -> bool {
     let normal = steps.iter().take_while(|step| **step != Step::OnFailure).enumerate();
-    let mut passing = normal.filter(|(_, step)| step.passes_file_on()).map(|(index, _)| index).peekable();
+    let mut passing = normal.filter(|(_, step)| delivers(step)).map(|(index, _)| index).peekable();
     passing.peek().is_some() && passing.all(is_skipped)
+}
+
+impl State {
+    /// Whether conditions have excluded every step that would pass the run's files on.
+    pub fn has_excluded_every_delivery(&self, event: &EventRecord) -> bool {
+        let delivers = |step: &Step| step.passes_file_on_in(self);
+        !self.runs.unmet_conditions(event).is_empty()
+            && skips_all(&event.route.steps, delivers, |index| self.runs.is_excluded(event, index))
+    }
 }
 
 impl Runs {
@@ -48,12 +62,6 @@ impl Runs {
     pub fn is_excluded(&self, event: &EventRecord, index: usize) -> bool {
         let unmet = self.unmet_conditions(event);
         !unmet.is_empty() && condition_of(&event.route.steps, index).is_some_and(|when| unmet.contains(&(when as u32)))
-    }
-
-    /// Whether conditions have excluded every step that would pass the run's files on.
-    pub fn has_excluded_every_delivery(&self, event: &EventRecord) -> bool {
-        !self.unmet_conditions(event).is_empty()
-            && skips_every_delivery(&event.route.steps, |index| self.is_excluded(event, index))
     }
 
     pub(super) fn note_unmet_condition(&mut self, event: &EventRecord, step: u32) -> Result<(), Rejection> {

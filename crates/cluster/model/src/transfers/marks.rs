@@ -20,8 +20,8 @@ use crate::runs::{FileFault, WorkFile};
 use crate::state::State;
 use crate::tracking::{self, TransferChange};
 
-fn delivering_kinds(steps: &[Step]) -> Vec<String> {
-    passing_steps(steps).map(|step| step.kind().to_owned()).collect()
+fn delivering_kinds(state: &State, steps: &[Step]) -> Vec<String> {
+    passing_steps(steps).filter(|step| step.passes_file_on_in(state)).map(|step| step.kind().to_owned()).collect()
 }
 
 /// The kinds among `owed` that `steps` do not make up for. Any step that carries the file can replace another one, but a webhook cannot.
@@ -62,9 +62,9 @@ pub(crate) enum MarkChange {
 }
 
 impl MarkChange {
-    pub(crate) fn new_steps(owed: Vec<String>, steps: &[Step]) -> Self {
+    pub(crate) fn new_steps(state: &State, owed: Vec<String>, steps: &[Step]) -> Self {
         let only_scans = steps.iter().all(|step| step.scanner().is_some());
-        Self::NewSteps { owed, steps: delivering_kinds(steps), only_scans }
+        Self::NewSteps { owed, steps: delivering_kinds(state, steps), only_scans }
     }
 
     pub(crate) fn apply(self, state: &mut State, id: TransferId) {
@@ -135,7 +135,7 @@ impl Transfers {
 /// Ends the wait of the files that a run has selected for a delivery, or has taken into its set.
 pub(crate) fn clear_marks_of_selected(state: &mut State, event: &EventRecord, step: u32, files: &[WorkFile]) {
     let includes = event.route.steps.get(step as usize).is_some_and(|step| step.kind() == "wait-for");
-    if !includes && !event.route.delivers_after(step as usize) {
+    if !includes && !event.route.delivers_after(state, step as usize) {
         return;
     }
     for id in files.iter().map(|one| one.file.transfer) {
@@ -149,7 +149,7 @@ pub(crate) fn clear_marks_of_selected(state: &mut State, event: &EventRecord, st
 /// Marks the run's own file, because the step has replaced it with no results.
 pub(crate) fn note_nothing_left(state: &mut State, event: &EventRecord, step: u32) {
     if let Some(file) =
-        event.file().filter(|_| legacy::has_arrivals(state) && event.route.delivers_after(step as usize))
+        event.file().filter(|_| legacy::has_arrivals(state) && event.route.delivers_after(state, step as usize))
     {
         change_mark(state, file.transfer, MarkChange::Set(Undelivered::NothingLeft));
     }
@@ -166,7 +166,7 @@ pub(crate) fn note_outdated(state: &mut State, event: &EventRecord, position: u3
 /// Marks the files of a completed run whose conditions have excluded every delivery. Call this while the run still exists.
 pub(crate) fn note_unmet_conditions(state: &mut State, event: &EventRecord) {
     // A run without files has found none, or has left them to another run.
-    if !state.runs.has_excluded_every_delivery(event) || state.runs.work_files(event).is_empty() {
+    if !state.has_excluded_every_delivery(event) || state.runs.work_files(event).is_empty() {
         return;
     }
     let note = TransferNote::Skipped { event: event.id, mark: Undelivered::ConditionsNotMet };
@@ -183,12 +183,13 @@ pub(crate) fn note_replaced_steps(state: &mut State, event: &EventRecord, steps:
         return;
     }
     let owed = owed_steps(state, event);
-    if let Some(mark) = left_out(owed.clone(), &delivering_kinds(steps)) {
+    if let Some(mark) = left_out(owed.clone(), &delivering_kinds(state, steps)) {
         let note = TransferNote::Skipped { event: event.id, mark };
         send_notes(state, vec![(other_transfers(state, event), note)]);
     }
     if let Some(file) = event.file() {
-        change_mark(state, file.transfer, MarkChange::new_steps(owed, steps));
+        let change = MarkChange::new_steps(state, owed, steps);
+        change_mark(state, file.transfer, change);
     }
 }
 
@@ -196,7 +197,7 @@ pub(crate) fn note_replaced_steps(state: &mut State, event: &EventRecord, steps:
 pub(crate) fn owed_steps(state: &State, event: &EventRecord) -> Vec<String> {
     let next = state.runs.run_failure(event.id).map_or(event.next_step, |failure| failure.progress.step);
     let rest = event.route.steps.get(next as usize..).unwrap_or_default();
-    delivering_kinds(rest)
+    delivering_kinds(state, rest)
 }
 
 /// Keeps the fault of a file beyond its run, so that its sender is not told afterwards that the failure was ours.

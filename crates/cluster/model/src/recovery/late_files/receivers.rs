@@ -21,7 +21,10 @@ impl FormerReceiver {
             ReceiverKey::Variable(entry) => ("variable", entry),
         };
         let templates: Vec<String> = match step {
-            Step::Action { kind: ActionKind::Publish | ActionKind::Copy | ActionKind::Move, settings } => {
+            Step::Action {
+                kind: ActionKind::Publish | ActionKind::Copy | ActionKind::Move | ActionKind::Rename,
+                settings,
+            } => {
                 let settings: serde_json::Value = serde_json::from_str(settings).unwrap_or_default();
                 settings[field].as_str().map(str::to_owned).into_iter().collect()
             }

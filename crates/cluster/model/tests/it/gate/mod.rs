@@ -81,11 +81,11 @@ fn deliver(state: &mut State, id: EventId) -> bool {
             assert!(gate::must_record_call(state, &row, row.next_step));
             state.apply(&BeginStep { event: id, attempt, node, session, step: row.next_step, now_ms }.into()).unwrap()
         }
-        Step::Action { kind: ActionKind::Copy, .. } => propose(
-            state,
-            id,
-            RunChange::Place { account: Some(name("b")), paths: vec![path("x")], moves: false, replaces: false },
-        ),
+        Step::Action { kind: kind @ (ActionKind::Copy | ActionKind::Move | ActionKind::Rename), .. } => {
+            let moves = *kind != ActionKind::Copy;
+            let place = RunChange::Place { account: Some(name("b")), paths: vec![path("x")], moves, replaces: false };
+            propose(state, id, place)
+        }
         Step::Action { kind: ActionKind::Share, .. } => {
             let recipients = vec!["ann@example.org".to_owned()];
             propose(state, id, RunChange::Share { recipients, terms: Box::new(crate::links::terms()) })
@@ -170,6 +170,8 @@ fn every_kind_of_delivery_needs_a_consent_after_a_twin() {
         (send(), "site"),
         (Step::Publish { account: name("b"), folder: String::new(), replaces: false }, "the account b"),
         (step(ActionKind::Copy, r#""account":"b""#), "the account b"),
+        (step(ActionKind::Move, r#""account":"b""#), "the account b"),
+        (step(ActionKind::Rename, r#""account":"b""#), "the account b"),
         (webhook(false), "a webhook"),
         (webhook(true), "a webhook"),
         (crate::golden::command_step(false, false), "the program p"),
@@ -183,6 +185,25 @@ fn every_kind_of_delivery_needs_a_consent_after_a_twin() {
         assert_eq!([0, 2, 1].map(|copies| release(&mut state, first, copies)), [false, false, true], "{recipient}");
         assert!(deliver(&mut state, first), "{recipient}");
     }
+}
+
+#[test]
+fn a_rename_to_another_account_leaves_rejected_files_alone_after_the_upgrade() {
+    let mut state = three_nodes();
+    let formats = state.use_formats(Release::PREVIOUS, "test", CREATED_MS);
+    let steps = guarded_with(step(ActionKind::Rename, r#""account":"b""#));
+    apply(&mut state, [formats, route("a", "file.received", steps)]);
+    payment(&mut state, 1);
+    let twin = payment(&mut state, 2);
+    let renaming = event(&state, twin).route.clone();
+    state.apply(&operate(twin, EventAction::Reject(decision(&state, twin, 0)))).unwrap();
+    assert!(!holds::is_withheld(&state, TransferId(2), Some(&renaming)));
+
+    state.apply(&state.use_formats(Release::newest(), "test", CREATED_MS)).unwrap();
+    while state.has_backlog() {
+        passes(&mut state, 1);
+    }
+    assert!(holds::is_withheld(&state, TransferId(2), Some(&renaming)));
 }
 
 #[test]
