@@ -5,6 +5,7 @@
 //! | `claims` | claims about security whose test does not exist |
 //! | `comments` | comments that do not begin with their subject |
 //! | `determinism` | random selects in code that the simulation runs |
+//! | `floors` | the direction of uses between the subjects of the model |
 //! | `folders` | large folders without a table of their files |
 //! | `functions` | long functions, and public ones that only tests use |
 //! | `layers` | the direction of dependencies between crates |
@@ -16,6 +17,7 @@
 mod claims;
 mod comments;
 mod determinism;
+mod floors;
 mod folders;
 mod functions;
 mod layers;
@@ -74,6 +76,11 @@ pub(crate) fn check() -> Result<()> {
         claims::without_test(&std::fs::read_to_string(claims::PAGE)?, &files),
         comments::without_noun(&files),
         determinism::unbiased_selects(&files),
+        floors::wrong_directions(
+            &std::fs::read_to_string(floors::PAGE)?,
+            &std::fs::read_to_string(floors::LIST)?,
+            &files,
+        ),
         folders::without_table(&files),
         functions::too_long(&files),
         functions::only_tested(&files, &templates),

@@ -3,7 +3,7 @@
 //! The record is a parameter outside the catalogue. Its time is that of the backup, so a correction of the clock reaches it. Its value is
 //! the cluster's id, so a restored or promoted cluster does not inherit it.
 
-use crate::{Command, Feature, RecordOperation, State, parameter_names, parameters, recovery};
+use crate::{Command, Feature, RecordOperation, State, parameter_names, parameters};
 
 /// The operation in the audit log.
 const VERIFIED: &str = "cluster.backup-verified";
@@ -35,7 +35,7 @@ pub fn expected_since_ms(state: &State) -> Option<u64> {
         return None;
     }
     let upgraded_ms = state.parameters.effective(parameter_names::FORMATS, None).map_or(0, |row| row.changed_ms);
-    let restored_ms = recovery::restore_points(state).last().map(|point| point.restored_ms);
+    let restored_ms = parameters::restore_points(state).last().map(|point| point.restored_ms);
     // A correction of the clock may have left a restore point in the future.
     let restored_ms = restored_ms.filter(|at_ms| *at_ms <= state.clock_ms()).unwrap_or(0);
     Some(state.cluster().created_ms.max(upgraded_ms).max(restored_ms))

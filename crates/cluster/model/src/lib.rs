@@ -25,6 +25,7 @@
 //! | `file_archive` | received and sent files that are kept for a time |
 //! | `reviews` | reminders of what expires; the last use of logins, and unused ones |
 //! | `migration` | imported files, passwords that are learned from an old server, and flows that are still there |
+//! | `inventory` | everything that holds contents |
 //! | `backups` | the record of the last verified backup |
 //! | `recovery`, `backlog` | restores and promotions; work that is spread over several commands |
 //!
@@ -36,6 +37,7 @@
 //! | `snapshot`, `formats`, `legacy`, `named`, `numbered`, `added` | encodings, and the formats of earlier releases |
 //! | `table`, `indexed_table`, `ordered_map`, `interned` | collections that are cheap to clone |
 //! | `ids`, `names`, `parameter_names`, `password`, `sealed`, `failure_text` | identifiers, validated names, and other small values |
+//! | `author`, `protocol`, `step_report`, `payload`, `mention`, `correction`, `text` | values that subjects of several floors store or pass on |
 //! | `second_factors` | the rules for one-time codes and recovery codes, of staff and partners |
 //! | `mix`, `planted` | hash mixing; planted bugs for the simulation |
 
@@ -45,12 +47,14 @@ mod apply;
 pub mod approvals;
 mod as2;
 pub mod audit;
+mod author;
 mod backlog;
 pub mod backups;
 mod change;
 mod command;
 pub mod configuration;
 pub mod contents;
+mod correction;
 pub mod encryption;
 pub mod expectations;
 mod failure_text;
@@ -67,10 +71,12 @@ mod indexed_table;
 mod integrations;
 mod interned;
 mod invariants;
+mod inventory;
 mod legacy;
 mod limits;
 pub mod links;
 pub mod members;
+mod mention;
 pub mod migration;
 mod mix;
 mod named;
@@ -83,8 +89,10 @@ pub mod parameter_names;
 mod parameters;
 pub mod partners;
 mod password;
+mod payload;
 #[cfg(feature = "planted-bugs")]
 mod planted;
+mod protocol;
 pub mod queue;
 pub mod reconciliation;
 pub mod recovery;
@@ -96,7 +104,9 @@ mod sealed;
 mod second_factors;
 mod snapshot;
 mod state;
+mod step_report;
 mod table;
+mod text;
 pub mod tracking;
 pub mod transfers;
 pub mod trust;
@@ -153,19 +163,19 @@ pub use administrators::{
     AdministratorRole, Administrators, ApiToken, CreateApiToken, Delegation, FactorProof, FailedLogins, LoginFailures,
     LoginSession, LoginSessionId, OpenLoginSession, PasswordExpiry, PasswordRecord, RememberedRequest, SecondFactor,
 };
-pub use apply::{CLOCK_TOLERANCE_MS, ClockDoubt, REST_MS, rounded_duration};
 pub use approvals::{
     ApprovalChange, ApprovalPolicy, ApprovalRefusal, ApprovalRequest, ApprovalStatus, Approvals, ChangeKind,
-    Difference, EMERGENCY_CREDENTIAL, EmergencyChange, LOCAL_CREDENTIAL, RequestOutline,
+    Difference, EmergencyChange, LOCAL_CREDENTIAL, RequestOutline,
 };
 pub use as2::{
-    As2, As2Answer, As2Arrival, As2Change, As2Command, As2Dispatch, As2DispatchId, As2Envelope, As2Message, As2Next,
-    As2Receipt, As2ReceiptDelivery, As2Result, As2Sealed, As2Wait, StoreAs2Message,
+    As2, As2Answer, As2Arrival, As2Change, As2Command, As2Dispatch, As2Envelope, As2Message, As2Next, As2Receipt,
+    As2ReceiptDelivery, As2Result, As2Sealed, As2Wait, StoreAs2Message,
 };
 pub use audit::{
-    Audit, AuditChange, AuditCommand, AuditId, AuditKey, AuditLowering, AuditRecord, AuditRejection, AuditShortening,
-    AuditSignature, ChainCheck, ChainError, EarlyRemovals, Origin,
+    Audit, AuditChange, AuditCommand, AuditKey, AuditLowering, AuditRecord, AuditRejection, AuditShortening,
+    AuditSignature, ChainCheck, ChainError, EarlyRemovals,
 };
+pub use author::{EMERGENCY_CREDENTIAL, Origin};
 pub use change::{
     AffectedPartners, ChangeDescriber, ChangeDescription, ChangeEffect, FieldChange, FieldChangeKind, aligned,
     compare_fields, in_ranges, visible, without_secrets,
@@ -173,12 +183,13 @@ pub use change::{
 pub use command::{Command, EncodedCommand, EncodingError, VersionedRow};
 pub use configuration::{
     Configuration, ConfigurationCommand, ConfigurationItem, ConfigurationRejection, FileItem, ManualReview,
-    OverwrittenChange, Reference, RouteInUse, Stated, Users,
+    OverwrittenChange, Reference, Stated, Users,
 };
 pub use contents::{
     BlobRecord, BlobTable, CarriedContent, ContentCommand, ContentRejection, Contents, EncryptedBlob, Holders, Holding,
     ObjectChange, StoredObject, ZONES_WANTED,
 };
+pub use correction::ClockDoubt;
 pub use encryption::{
     CONVERSIONS_MAX, Ciphertext, Conversion, DATA_KEYS_MAX, DataKeyRow, Encryption, EncryptionChange,
     EncryptionCommand, EncryptionRejection, Erasure, ErasureChange, KeyUsage, NodeErasure, REENCRYPTED_EVENTS_MAX,
@@ -194,13 +205,13 @@ pub use file_archive::{ARCHIVE_DAYS_MAX, ArchiveSelection, ArchivedAs, ArchivedF
 pub use files::{
     ArrivalNotes, ChangeProperties, CopyEntry, Entry, FileCommand, FileRecord, FileRejection, FileStored, FileTree,
     Files, Folder, FolderRecord, Lock, LockToken, Locks, MoveEntry, Properties, PutCondition, QuarantinedFile,
-    Receiver, RenameBasis, Replaces, SharedFolder, StoreFile, TIME_MAX_MS, TemporaryNames, Usage, WayIn,
+    Receiver, RenameBasis, Replaces, SharedFolder, StoreFile, TIME_MAX_MS, Usage, WayIn,
 };
 pub use flotilla_cipher::{BlobHash, BlobHasher, HashAlgorithm};
 pub use formats::{Feature, Release};
 pub use grants::{
-    GivenCredential, Grant, GrantCommand, GrantEnd, GrantId, GrantMailNote, GrantPurpose, GrantRejection, GrantStatus,
-    Grants, GuestAction, Invitation, MailTopic, ProductMail, TestFile,
+    GivenCredential, Grant, GrantCommand, GrantEnd, GrantMailNote, GrantPurpose, GrantRejection, GrantStatus, Grants,
+    GuestAction, Invitation, MailTopic, ProductMail, TestFile,
 };
 pub use guards::{
     GuardBudget, GuardCheck, GuardCommand, GuardMemory, GuardSeries, GuardedFile, Guards, MemoryUsage, NumberRange,
@@ -212,21 +223,23 @@ pub use history::{
     StreamTotals,
 };
 pub use holds::{DecisionRequest, Hold, HoldDecision, HoldRequest};
-pub use ids::{BlobId, EventId, LaneId, NodeId, SessionId, Sha256, TransferId, WorkerId};
+pub use ids::{
+    As2DispatchId, AuditId, BlobId, EventId, GrantId, LaneId, NodeId, SessionId, Sha256, TransferId, UploadId, WorkerId,
+};
 pub use integrations::{
     Integration, IntegrationCommand, IntegrationRejection, Integrations, LoginTurn, OutageMail, OutageNews,
-    Provisioned, ProvisionedKey, ProvisionedUser, Provisioning, SiteChange, SiteFailure, SiteNews, SiteOutage,
-    SitePause, SiteSlots, SiteState, SiteWait, SlotRequest, SlotShare,
+    Provisioned, ProvisionedKey, ProvisionedUser, Provisioning, SiteFailure, SiteNews, SiteOutage, SitePause,
+    SiteSlots, SiteState, SlotRequest, SlotShare,
 };
 pub use invariants::Violation;
 pub use legacy::{LegacyRunChange, SnapshotHead};
-pub use limits::Limits;
+pub use limits::{CLOCK_TOLERANCE_MS, Limits, REST_MS};
 pub use members::{
     AdmitMember, Cluster, HandOver, HandOverPhase, JoinToken, Leaving, Member, MemberCommand, MemberRejection,
     MemberRole, Members, NodeStarted, RESERVE_SILENCE_MS, ReserveAnswer, ReserveChange, ReserveReport, StoppedTm,
     ZoneName, ZoneNameError,
 };
-pub use migration::{Flow, Migration, MigrationCommand, MigrationRejection};
+pub use migration::{Migration, MigrationCommand, MigrationRejection};
 pub use named::NamedError;
 pub use names::{
     AccountName, EventKey, ExpectationName, FilePath, GroupName, IntegrationName, KindName, KindPattern, LaneName,
@@ -234,53 +247,57 @@ pub use names::{
 };
 pub use outcome::{Outcome, Publication, Rejection};
 pub use parameters::{
-    Parameter, ParameterChange, ParameterChanges, ParameterCommand, ParameterRejection, ParameterVersion, Parameters,
+    FormerCluster, Parameter, ParameterChange, ParameterChanges, ParameterCommand, ParameterRejection,
+    ParameterVersion, Parameters, ROUND_IDS, RestorePoint, TemporaryNames,
 };
 pub use partners::{
-    Account, AccountSettings, Accounts, DeclaredFolder, DirectoryRefusals, FolderDirection, FolderRights, FolderRule,
-    NewAccount, OpenPartnerSession, PartnerCommand, PartnerFactor, PartnerFolder, PartnerGroup, PartnerRejection,
-    PartnerSession, PartnerSessions, Partners, PutAccount, PutPartnerGroup, ReceiverError, ReceiverKey, Right,
-    SshAccessChange, SshKey, StoredSetting,
+    Account, AccountSettings, Accounts, DeclaredFolder, DirectoryRefusals, Flow, FolderDirection, FolderRights,
+    FolderRule, NewAccount, OpenPartnerSession, PartnerCommand, PartnerFactor, PartnerFolder, PartnerGroup,
+    PartnerRejection, PartnerSession, PartnerSessions, Partners, PutAccount, PutPartnerGroup, ReceiverError,
+    ReceiverKey, Right, SshAccessChange, SshKey, StoredSetting, UnroutedFiles,
 };
 pub use partners::{Login, LoginKind, LoginOf};
 pub use password::{DirectoryPerson, Password};
+pub use payload::{Payload, PayloadFile, WeakPayload};
 #[cfg(feature = "planted-bugs")]
 pub use planted::PlantedBug;
+pub use protocol::Protocol;
 pub use queue::{
     DataKeySource, EventAction, EventEnd, EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable,
     FileSubject, Journal, JournalEntry, JournalHeader, KeyedByEvent, Lane, LaneCounts, LaneTotals, Lease, NewEvent,
-    Payload, PayloadFile, Priority, Queue, QueueBounds, QueueCommand, QueueRejection, QueueStatistics, ReencryptedData,
-    RememberedKey, ResolveAnswer, Room, StepReport, StepResult, Subject, WeakPayload, WorkEnd, WorkItem, WorkResult,
+    Priority, Queue, QueueBounds, QueueCommand, QueueRejection, QueueStatistics, ReencryptedData, RememberedKey,
+    ResolveAnswer, Room, SiteWait, Subject, WorkEnd, WorkItem, WorkResult,
 };
 pub use recovery::{
-    FormerCluster, Isolated, LATE_CHANGES_MAX, LateChange, LateChanges, LateDelivery, LateDeliveryState, LateItem,
-    LateKey, LatePlan, LateRecord, LateRemark, LateTables, LateVerdict, NewHome, NewMainSite, OldNode, OldSiteState,
-    Promotion, PromotionNotice, RESTORE_KIND, ROUND_IDS, RecoveryCommand, RecoveryRejection, RestorePoint,
-    StageLateContents,
+    Isolated, LATE_CHANGES_MAX, LateChange, LateChanges, LateDelivery, LateDeliveryState, LateItem, LateKey, LatePlan,
+    LateRecord, LateRemark, LateTables, LateVerdict, NewHome, NewMainSite, OldNode, OldSiteState, Promotion,
+    PromotionNotice, RecoveryCommand, RecoveryRejection, StageLateContents,
 };
 pub use reviews::{LoginMeans, LoginUse, ReviewCommand, Reviews};
 pub use routes::{
-    ActionKind, DESTINATIONS_MAX, Destination, Firing, NameRegex, NameRegexError, REMOVED_ROUTES_MAX,
-    ROUTE_VERSIONS_MAX, Route, RouteCommand, RouteInput, RouteRejection, RouteVersion, RouteVersionKey, Routes,
-    SHARED_ROUTE_NAMES_MAX, SHARED_ROUTES_MAX, Schedule, ScheduleRun, Selector, SharedRoute, SharedRouteChange, Step,
-    TimeWindow, UnroutedFiles, Webhook, matches_pattern,
+    ActionKind, DESTINATIONS_MAX, Destination, Firing, NameRegex, NameRegexError, NamedValues, REMOVED_ROUTES_MAX,
+    ROUTE_VERSIONS_MAX, Route, RouteCommand, RouteInUse, RouteInput, RouteRejection, RouteVersion, RouteVersionKey,
+    Routes, SHARED_ROUTE_NAMES_MAX, SHARED_ROUTES_MAX, Schedule, ScheduleRun, Selector, SharedRoute, SharedRouteChange,
+    Step, TimeWindow, Webhook,
 };
 pub use runs::{
     BranchProgress, ChangeRun, Conclusion, DELIVERIES_MAX, DOWNLOADS_MAX, Deliveries, DeliveryOrigin, DeliveryState,
-    FetchedFile, FileFault, Inputs, NamedValues, Original, OriginalFate, PublishFile, PublishedFile, RUN_FILES_MAX,
-    RemoteFate, RunChange, RunCommand, RunFailure, RunRejection, RunValues, Runs, SendFollowUp, StepProgress,
+    FetchedFile, FileFault, Inputs, Original, OriginalFate, PublishFile, PublishedFile, RUN_FILES_MAX, RemoteFate,
+    RunChange, RunCommand, RunFailure, RunRejection, RunValues, Runs, SendFollowUp, SiteChange, StepProgress,
     TestSubject, WorkFile,
 };
 pub use sealed::Sealed;
 pub use snapshot::{PlacePayload, SnapshotError};
 pub use state::State;
+pub use step_report::{StepReport, StepResult};
 pub use table::{RowSlot, Table};
+pub use text::{matches_pattern, rounded_duration};
 pub use tracking::{
     Activity, ActivityKind, AlgorithmUse, DownloadedFile, FeedEntry, FeedFact, LoginClient, SentFile, SshAlgorithm,
     Tracking, TrackingCommand, TransferChange,
 };
 pub use transfers::{
-    DeliveryId, DeliveryStatus, KnownName, Month, MonthlyFigures, NameScope, NotDelivered, Protocol, ReportStart,
+    DeliveryId, DeliveryStatus, KnownName, Month, MonthlyFigures, NameScope, NotDelivered, RESTORE_KIND, ReportStart,
     Transfer, TransferDelivery, TransferNotes, TransferRejection, TransferState, TransferStatus, Transfers,
     UndeliveredKind, Volume, deliveries_of,
 };
@@ -290,7 +307,7 @@ pub use trust::{
     TrustRejection,
 };
 pub use uploads::{
-    AppendToUpload, JoinUploads, LENGTH_UNKNOWN, OpenUpload, PartialUpload, UPLOAD_PARTS_MAX, UploadCommand, UploadId,
+    AppendToUpload, JoinUploads, LENGTH_UNKNOWN, OpenUpload, PartialUpload, UPLOAD_PARTS_MAX, UploadCommand,
     UploadPart, UploadRejection, Uploads,
 };
 

@@ -81,3 +81,10 @@ impl State {
         self.limits = limits;
     }
 }
+
+/// Node clocks may differ by this much.
+pub const CLOCK_TOLERANCE_MS: u64 = 60_000;
+
+/// The furthest that a command other than `Tick` can advance the log's time. Ticks arrive at least every ten seconds, so a longer gap only
+/// occurs while no command can be applied.
+pub const REST_MS: u64 = 15_000;

@@ -372,6 +372,13 @@ impl<T, E: fmt::Display, F: Fn(&str) -> Result<T, E>> de::Visitor<'_> for Parsed
     }
 }
 
+/// Partners and administrators may have the same name. Persisted: variants are only added, at the end.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum LoginName {
+    Partner(AccountName),
+    Administrator(AccountName),
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

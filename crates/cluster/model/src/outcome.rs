@@ -193,3 +193,10 @@ impl Rejection {
         )
     }
 }
+
+pub(crate) fn check_version(expected: Option<u64>, actual: u64) -> Result<(), Rejection> {
+    match expected {
+        Some(expected) if expected != actual => Err(Rejection::VersionConflict { expected, actual }),
+        _ => Ok(()),
+    }
+}

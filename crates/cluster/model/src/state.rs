@@ -119,6 +119,8 @@ pub struct State {
     pub(crate) recovery: Recovery,
     pub(crate) backlog: Backlog,
     pub(crate) limits: Limits,
+    /// Set in the private state of a route's test, which delivers nothing. Not stored.
+    pub(crate) bypasses_gate: bool,
     /// See [`State::was_read_with_repairs`].
     pub(crate) is_repaired: bool,
 }

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 
 use super::Administrators;
 use super::administrator::{AdministratorRole, put_administrator};
-use crate::audit::shortened;
 use crate::ids::Sha256;
 use crate::indexed_table::IndexedRow;
 use crate::named::{self, is_default};
@@ -16,6 +15,7 @@ use crate::names::{AccountName, GroupName};
 use crate::outcome::{Outcome, Rejection};
 use crate::password::Password;
 use crate::state::State;
+use crate::text::shortened;
 use crate::{
     AddAdministratorCertificate, ApiTokenNameTaken, ApiTokenRole, CertificateRegistered, CreateApiToken,
     LastAdministrator, NoSuchAccount, NoSuchAdministrator, NoSuchAdministratorCertificate, NoSuchApiToken, NoSuchGroup,

@@ -10,7 +10,7 @@ use crate::approvals::{self, Sharing};
 use crate::ids::Sha256;
 use crate::indexed_table::IndexedRow;
 use crate::named::is_default;
-use crate::names::{AccountName, IntegrationName};
+use crate::names::{AccountName, IntegrationName, LoginName};
 use crate::outcome::{Outcome, Rejection};
 use crate::password::Password;
 use crate::state::State;
@@ -202,7 +202,7 @@ pub(super) fn set_administrator_enabled(
     let mut row = row.clone();
     state.advance_clock(now_ms);
     if is_enabled && !row.enabled {
-        crate::reviews::restart_clock(state, crate::reviews::LoginName::Administrator(name.clone()));
+        crate::reviews::restart_clock(state, LoginName::Administrator(name.clone()));
     }
     row.enabled = is_enabled;
     row.is_dormant = false;
@@ -231,4 +231,8 @@ pub(super) fn remove_administrator(state: &mut State, name: &AccountName) -> Res
     state.administrators.second_factors.remove(name);
     approvals::forget_approvals_of(state, name);
     Ok(Outcome::Done)
+}
+
+pub(crate) fn administrator_named<'a>(state: &'a State, name: &str) -> Option<&'a Administrator> {
+    state.administrators.get(&AccountName::parse(name).ok()?)
 }

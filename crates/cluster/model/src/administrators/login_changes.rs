@@ -4,14 +4,15 @@ use super::Administrators;
 use super::login::{
     FailedLogins, LoginFailures, LoginSession, LoginSessionId, SESSIONS_MAX, SecondFactor, USER_AGENT_MAX_BYTES,
 };
-use crate::audit::{self, Origin, audit_action, shortened, shortened_to};
+use crate::audit::{self, audit_action};
+use crate::author::Origin;
 use crate::ids::Sha256;
 use crate::names::AccountName;
-use crate::outcome::{Outcome, Rejection};
-use crate::partners::check_version;
+use crate::outcome::{Outcome, Rejection, check_version};
 use crate::sealed::Sealed;
 use crate::second_factors::{self, FactorProof};
 use crate::state::State;
+use crate::text::{shortened, shortened_to};
 use crate::{
     LoginLocked, NoSuchAdministrator, NoSuchLoginSession, OpenLoginSession, SecondFactorMissing, parameter_names,
 };

@@ -10,14 +10,14 @@ use super::administrator::Administrator;
 use crate::grants::{CredentialMaker, OwnedKind, refused_with};
 use crate::legacy;
 use crate::named::is_default;
+use crate::names::LoginName;
 use crate::parameter_names::{
     ADMINISTRATOR_PASSWORD_AGE, ADMINISTRATOR_PASSWORDS_EXPIRE_SINCE, PARTNER_PASSWORD_AGE,
-    PARTNER_PASSWORDS_EXPIRE_SINCE, PASSWORD_HISTORY, REQUIRE_SECOND_FACTOR, SIGN_ON_DAYS, SIGN_ONS_REQUIRED_SINCE,
+    PARTNER_PASSWORDS_EXPIRE_SINCE, PASSWORD_HISTORY, REQUIRE_SECOND_FACTOR,
 };
 use crate::parameters::Parameters;
 use crate::partners::Account;
 use crate::password::Password;
-use crate::reviews::LoginName;
 use crate::state::State;
 
 /// Bounds the size of a row, and the number of hashes that are computed for one new password.
@@ -118,16 +118,6 @@ impl PasswordPolicy {
         };
         record.former.truncate(self.history.saturating_sub(1));
         record
-    }
-}
-
-/// The parameter that holds the time at which this maximum age was switched on. `None` for other parameters.
-pub(crate) fn start_parameter_of(name: &str) -> Option<&'static str> {
-    match name {
-        ADMINISTRATOR_PASSWORD_AGE => Some(ADMINISTRATOR_PASSWORDS_EXPIRE_SINCE),
-        PARTNER_PASSWORD_AGE => Some(PARTNER_PASSWORDS_EXPIRE_SINCE),
-        SIGN_ON_DAYS => Some(SIGN_ONS_REQUIRED_SINCE),
-        _ => None,
     }
 }
 

@@ -26,7 +26,7 @@ mod unit_view;
 
 use std::ops::Deref;
 
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::ids::Sha256;
 use crate::indexed_table::IndexedTable;
 use crate::names::AccountName;
@@ -34,17 +34,18 @@ use crate::table::Table;
 
 pub use crate::second_factors::FactorProof;
 pub use access::{AdministratorCertificate, ApiToken, Delegation};
+pub(crate) use administrator::administrator_named;
 pub use administrator::{Administrator, AdministratorRole};
 pub use command::{AddAdministratorCertificate, AdministratorCommand, CreateApiToken, OpenLoginSession};
 pub(crate) use issued::has_set_last_passwords;
 pub use login::{FailedLogins, LoginFailures, LoginSession, LoginSessionId, SecondFactor};
 pub(crate) use login::{SESSIONS_MAX, USER_AGENT_MAX_BYTES};
 pub(crate) use login_changes::forget_logins;
+pub(crate) use login_policy::partner_password_policy;
 pub use login_policy::{
     PasswordExpiry, PasswordRecord, account_password_expiry, password_expiry, recent_account_passwords,
     recent_administrator_passwords, remembers_passwords,
 };
-pub(crate) use login_policy::{partner_password_policy, start_parameter_of};
 pub use rejection::AdministratorRejection;
 pub use request::RememberedRequest;
 pub use unit_view::UnitView;

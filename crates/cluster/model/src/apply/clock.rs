@@ -1,12 +1,9 @@
 //! Advances the log's time and handles whatever becomes due.
 
+use crate::limits::REST_MS;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 use crate::{administrators, approvals, as2, encryption, files, queue, tracking, uploads};
-
-/// The furthest that a command other than `Tick` can advance the log's time. Ticks arrive at least every ten seconds, so a longer gap only
-/// occurs while no command can be applied.
-pub const REST_MS: u64 = 15_000;
 
 /// The number of activity rows removed per tick. At this rate, a day's worth of a million rows is removed within an hour.
 const FORGOTTEN_MAX: usize = 300;
@@ -68,7 +65,10 @@ impl State {
 
         if ends_periods {
             files::expire_quarantine(self);
-            files::expire_files(self)?;
+            let deletions = files::expire_files(self);
+            if !deletions.is_empty() {
+                super::activity::record_activity(self, &deletions, self.header.clock_ms)?;
+            }
             crate::file_archive::expire(self, EXPIRED_ARCHIVE_FILES_MAX);
         }
         tracking::trim_feed(self);

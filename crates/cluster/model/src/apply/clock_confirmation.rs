@@ -1,23 +1,11 @@
 //! Sets the cluster's time on an administrator's word. The audit row and the new time are one entry of the log, so neither exists alone.
 
-use crate::audit::Author;
+use crate::author::Author;
 use crate::command::Command;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
+use crate::text::rounded_duration;
 use crate::{RecordOperation, approvals};
-
-/// A duration to the minute or, from two hours on, to the hour.
-pub fn rounded_duration(duration_ms: u64) -> String {
-    let count = |number: u64, unit: &str| format!("{number} {unit}{}", if number == 1 { "" } else { "s" });
-    let minutes = duration_ms.saturating_add(30_000) / 60_000;
-    let hours = (minutes + 30) / 60;
-    match (hours / 24, hours % 24) {
-        _ if minutes < 120 => count(minutes, "minute"),
-        (0, hours) => count(hours, "hour"),
-        (days, 0) => count(days, "day"),
-        (days, hours) => format!("{} {}", count(days, "day"), count(hours, "hour")),
-    }
-}
 
 impl Command {
     /// The operation that an administrator performs by proposing this `Tick` or `SetClockBack` at the cluster's time `now_ms`. The text has

@@ -3,37 +3,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::CLOCK_TOLERANCE_MS;
-use super::clock::REST_MS;
+use crate::correction::ClockDoubt;
 use crate::ids::EventId;
+use crate::limits::{CLOCK_TOLERANCE_MS, REST_MS};
 use crate::outcome::{Outcome, Rejection};
 use crate::parameter_names::{CLOCK_CORRECTION, CLOCK_DOUBT};
 use crate::state::State;
 use crate::{parameters, queue};
-
-/// How the log's time is wrong, if the nodes' clocks are right. Persisted: variants are only added, at the end.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum ClockDoubt {
-    Behind,
-    Ahead,
-    /// Like `Behind`, but a running node has seen the clocks jump, so no outage explains the difference.
-    Jumped,
-}
-
-impl ClockDoubt {
-    /// The end of the reason that a schedule, a site or an event shows meanwhile.
-    pub const CAUSE: &str = "the cluster's time is in doubt: see 'flotilla clock show'";
-
-    /// The reason that a file with a cut-off shows meanwhile.
-    pub const WAIT_REASON: &str =
-        "waiting to check the cut-off, because the cluster's time is in doubt: see 'flotilla clock show'";
-
-    /// Whether all steps with a date wait. After a long outage, a `send` that replaces nothing continues, and reports the doubt.
-    pub fn holds_dates(self) -> bool {
-        self != Self::Behind
-    }
-}
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

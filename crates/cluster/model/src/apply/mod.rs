@@ -3,29 +3,49 @@
 //! | file | subject |
 //! |---|---|
 //! | `clock`, `clock_confirmation`, `clock_correction`, `clock_doubt` | expiries and timers; correcting a time that is wrong or in doubt |
+//! | `closed_site` | the commands that pass during a hand-over |
+//! | `operations` | the name of each command in the audit log |
+//! | `attributed` | the commands of users: approval, application and record |
+//! | `audit_room` | the commands that pass while the audit log is full |
+//! | `parameters` | reactions to the end of an upgrade or of an isolation |
+//! | `partners` | reactions to the removal of an account or a group |
+//! | `members` | reactions to the start, loss or removal of a node |
+//! | `contents` | commands that carry contents; reactions to lost contents |
+//! | `activity` | reactions to logins and downloads |
+//! | `queue` | commands for the queue, and the two kinds of resubmission |
+//! | `resubmission` | running a file's route again |
 
+mod activity;
+mod attributed;
+mod audit_room;
 mod clock;
 mod clock_confirmation;
 mod clock_correction;
 mod clock_doubt;
+mod closed_site;
+mod contents;
+mod members;
+mod operations;
+mod parameters;
+mod partners;
+mod queue;
+mod resubmission;
 
 use crate::command::Command;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
-use crate::{ChangeRun, CreateCluster, PutAccount, PutPartnerGroup, StageBatch, audit, backlog, contents, recovery};
+use crate::{ChangeRun, CreateCluster, PutAccount, PutPartnerGroup, StageBatch, backlog, recovery};
+use contents::with_contents;
 
-pub use clock::REST_MS;
-pub use clock_confirmation::rounded_duration;
-pub(crate) use clock_correction::Correction;
-pub use clock_doubt::ClockDoubt;
-
-/// Node clocks may differ by this much.
-pub const CLOCK_TOLERANCE_MS: u64 = 60_000;
+pub(crate) use attributed::{attributed, carried_out, carried_out_with};
+pub use audit_room::check_room;
+pub(crate) use closed_site::check_site_open;
+pub(crate) use operations::action_of;
 
 impl State {
     /// Applies one command. Deterministic: the result and the new state depend only on the old state and the command.
     pub fn apply(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let answer = self.members.check_site_open(command).and_then(|()| self.dispatch(command));
+        let answer = check_site_open(&self.members, command).and_then(|()| self.dispatch(command));
         if answer.is_ok() {
             let is_tick = matches!(command, Command::Tick { .. });
             if is_tick {
@@ -59,12 +79,12 @@ impl State {
             C::SetClockBack { now_ms, by_ms } => self.set_clock_back(*now_ms, *by_ms),
             C::SetClockDoubt { doubt, now_ms } => self.set_clock_doubt(*doubt, *now_ms),
             C::Attributed { origin, credential, command, now_ms } => {
-                audit::attributed(self, (origin, credential), command, *now_ms)
+                attributed(self, (origin, credential), command, *now_ms)
             }
             // These are only valid inside `Attributed`, which writes to the audit log.
             C::IfVersion { .. } | C::Once { .. } | C::ChangeApprovals(_) => Err(Rejection::NestedCommand),
             C::WithContents { ciphertext, carried, command } => {
-                contents::with_contents(self, *ciphertext, carried.as_ref(), command)
+                with_contents(self, *ciphertext, carried.as_ref(), command)
             }
             C::Members(command) => command.apply(self),
             C::Trust(command) => command.apply(self),

@@ -2,9 +2,9 @@
 
 use super::kinds::ChangeKind;
 use crate::command::Command;
-use crate::configuration::Mention;
 use crate::configuration::access::{AccessArea, AccessDeclaration};
 use crate::integrations::Integration;
+use crate::mention::Mention;
 use crate::state::State;
 use crate::{IntegrationName, PutIntegration, ReplaceAuthority, SetParameters, TrustAuthority};
 

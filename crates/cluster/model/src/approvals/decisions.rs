@@ -11,7 +11,7 @@ use super::keyholders::{
 use super::lock_outs::{administrators_locked_out, credentials_at_reset};
 use super::outline::explain;
 use super::{ApprovalChange, ApprovalRefusal, ApprovalRequest, ApprovalStatus, Approvals, approvers};
-use crate::audit::{self, Author};
+use crate::author::Author;
 use crate::configuration;
 use crate::legacy;
 use crate::names::AccountName;
@@ -187,7 +187,7 @@ fn approve(state: &mut State, by: Author<'_>, request: u64, now_ms: u64) -> Resu
     if is_complete && !row.needs_repeat {
         next.approvals.end_request(request, ApprovalStatus::Applied, note, next.header.clock_ms);
         for ending in credentials_at_reset(state, &row, &change.command).0 {
-            audit::carried_out(&mut next, (&row.origin, &credential), &ending, now_ms)?;
+            crate::apply::carried_out(&mut next, (&row.origin, &credential), &ending, now_ms)?;
         }
         replay(&mut next, (&row.origin, &credential), &change, now_ms)?;
         let checks_references = legacy::checks_references(state) && !is_reduced;

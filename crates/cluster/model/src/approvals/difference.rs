@@ -12,7 +12,9 @@ use serde_json::Value;
 use super::held_change::approvable_change;
 use super::keyholders::name_of;
 use super::{ApprovalRefusal, ApprovalStatus, Difference, RequestOutline};
-use crate::audit::{self, AuditAction, Author, action_of};
+use crate::apply::action_of;
+use crate::audit::{self, AuditAction};
+use crate::author::Author;
 use crate::change::{ChangeDescriber, ChangeDescription, FieldChange, Subject, details_of};
 use crate::command::{Command, EncodedCommand};
 use crate::ids::Sha256;
@@ -214,7 +216,7 @@ pub(super) fn replay(state: &mut State, by: Author<'_>, change: &HeldChange, now
         // The batch's own subjects are known to be unchanged. Changes elsewhere must not void a request that waits for days.
         *configuration = configuration::configuration_digest(state);
     }
-    audit::carried_out(state, by, &command, now_ms).map(drop)
+    crate::apply::carried_out(state, by, &command, now_ms).map(drop)
 }
 
 pub(super) fn compare(state: &State, next: &State, by: Author<'_>, change: &HeldChange) -> Comparison {

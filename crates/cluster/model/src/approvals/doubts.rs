@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::keyholders::{administrator_named, has_two_people, keeps_password_authors, name_of};
+use super::keyholders::{has_two_people, keeps_password_authors, name_of};
 use super::{ApprovalRequest, ChangeKind};
+use crate::administrators::administrator_named;
+use crate::names::LoginName;
 use crate::parameter_names::KEEP_PASSWORD_AUTHORS;
 use crate::partners::SshAccessChange;
-use crate::reviews::LoginName;
 use crate::{AdministratorRole, ChangeSshAccess, Command, Feature, Password, PutAccount, State};
 
 fn guards_files(state: &State) -> bool {

@@ -5,7 +5,8 @@ use super::difference::compare;
 use super::gate::{audit_request, has_same_keyholders, held_change};
 use super::keyholders::keyholders;
 use super::{ApprovalRequest, ApprovalStatus};
-use crate::audit::{Author, shortened};
+use crate::author::Author;
+use crate::text::shortened;
 use crate::{Command, EMERGENCY_CREDENTIAL, EncodedCommand, Outcome, RecordOperation, Rejection, State};
 
 /// Changes nothing if the operation has used no approval, or if that has expired.

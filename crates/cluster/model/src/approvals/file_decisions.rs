@@ -1,8 +1,8 @@
 //! Requests that decide about files. Their commands name only events, so the outline keeps a title that outlasts the events.
 
 use super::RequestOutline;
-use crate::audit::shortened;
 use crate::queue::EventRecord;
+use crate::text::shortened;
 use crate::{
     ChangeEvents, Command, Destination, EventAction, EventId, Feature, ResolveAnswer, ResubmitTransfer, State, Step,
     TransferId, gate, holds,

@@ -10,14 +10,17 @@ use super::keyholders::{Keyholders, keyholders, name_of, note_sharing};
 use super::kinds::{ChangeKind, is_consent, kinds_of_change};
 use super::safeguards::{RequestNotes, Safeguards};
 use super::{
-    ApprovalChange, ApprovalPolicy, ApprovalRefusal, ApprovalRequest, ApprovalStatus, Approvals, EMERGENCY_CREDENTIAL,
-    EmergencyChange, FourEyes, RequestOutline, approvers,
+    ApprovalChange, ApprovalPolicy, ApprovalRefusal, ApprovalRequest, ApprovalStatus, Approvals, EmergencyChange,
+    FourEyes, RequestOutline, approvers,
 };
-use crate::audit::{self, Author, Origin, SYSTEM, audit_action, shortened};
+use crate::apply::check_site_open;
+use crate::audit::{self, SYSTEM, audit_action};
+use crate::author::{Author, EMERGENCY_CREDENTIAL, Origin, approvers_in};
 use crate::change::ChangeDescriber;
 use crate::command::{Command, EncodedCommand};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
+use crate::text::shortened;
 use crate::{ConfigurationChanged, configuration, legacy, members};
 
 impl From<ApprovalRefusal> for Rejection {
@@ -45,13 +48,6 @@ pub(crate) fn requested_ms_of(state: &State, credential: &str) -> Option<u64> {
     let (_, rest) = credential.rsplit_once(", request ")?;
     let request: u64 = rest.split(' ').next()?.parse().ok()?;
     state.approvals.requests.get(&request).map(|row| row.requested_ms)
-}
-
-/// The approvers that [`approved_credential`] has added. The credential of an emergency ends with a free text, and has none.
-pub(crate) fn approvers_in(credential: &str) -> Option<&str> {
-    let (_, request) =
-        credential.rsplit_once(", request ").filter(|_| !credential.starts_with(EMERGENCY_CREDENTIAL))?;
-    request.split_once(" approved by ").map(|(_, names)| names)
 }
 
 impl Approvals {
@@ -103,7 +99,7 @@ impl Approvals {
 
 /// Applies a user's command, unless it has to wait for an approval.
 pub(crate) fn gated(state: &mut State, by: Author<'_>, command: &Command, now_ms: u64) -> Result<Outcome, Rejection> {
-    state.members.check_site_open(command)?;
+    check_site_open(&state.members, command)?;
     let Some((kind, change)) = held_change(state, by, command) else { return passed(state, by, by.1, command, now_ms) };
     if by.1.starts_with(EMERGENCY_CREDENTIAL) {
         let outcome = passed(state, by, by.1, command, now_ms)?;
@@ -113,7 +109,7 @@ pub(crate) fn gated(state: &mut State, by: Author<'_>, command: &Command, now_ms
     let mut after = state.clone();
     let drafted = configuration::drafted_comparison(&mut after, by, &change.command);
     // A command that would be rejected is not worth an approver's time.
-    audit::carried_out(&mut after, by, &change.command, now_ms)?;
+    crate::apply::carried_out(&mut after, by, &change.command, now_ms)?;
     let comparison = if drafted.is_empty() {
         compare(state, &after, by, &change)
     } else {
@@ -144,13 +140,14 @@ fn passed(
     }
     // The command may remove the provider that shows who is behind its author.
     let author = state.formats().has(crate::Feature::StaffPermits).then(|| keyholders(state, by));
-    let outcome = audit::carried_out(state, (by.0, audited), command, now_ms)?;
+    let outcome = crate::apply::carried_out(state, (by.0, audited), command, now_ms)?;
     note_sharing(state, by, author, command);
     Ok(outcome)
 }
 
 pub(super) fn held_change(state: &State, by: Author<'_>, command: &Command) -> Option<(ChangeKind, HeldChange)> {
-    let policy = state.approvals.policy().filter(|_| !is_outsider(by.0) && !audit::repeats_key(state, command))?;
+    let policy =
+        state.approvals.policy().filter(|_| !is_outsider(by.0) && !crate::partners::repeats_key(state, command))?;
     let parts = state.backlog.staging_commands_for(command);
     let change = HeldChange { parts, command: without_edge_keys(state, command).unwrap_or_else(|| command.clone()) };
     let kinds = change.commands().into_iter().flat_map(|command| kinds_of_change(state, &command, name_of(by)));

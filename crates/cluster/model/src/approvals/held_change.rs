@@ -6,12 +6,13 @@
 use std::collections::BTreeMap;
 
 use super::difference::{HeldChange, hash_of, old_target_now, replay, target_now};
-use super::keyholders::{administrator_named, keyholders, name_of};
+use super::keyholders::{keyholders, name_of};
 use super::lock_outs::{credentials_at_reset, disabling, is_lock_out, partner_lock_out, safeguards_of_old_lock_out};
 use super::requested_files::has_changed_file;
 use super::safeguards::{Safeguards, Untouched};
 use super::{ApprovalRefusal, ApprovalRequest, Approvals};
-use crate::audit::Author;
+use crate::administrators::administrator_named;
+use crate::author::Author;
 use crate::command::{Command, EncodedCommand};
 use crate::ids::Sha256;
 use crate::names::AccountName;

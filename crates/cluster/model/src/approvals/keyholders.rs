@@ -5,19 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{EMERGENCY_CREDENTIAL, LOCAL_CREDENTIAL, scim_holders};
-use crate::administrators::{Administrator, AdministratorRole};
-use crate::audit::Origin;
+use super::{LOCAL_CREDENTIAL, scim_holders};
+use crate::administrators::{Administrator, AdministratorRole, administrator_named};
+use crate::author::{EMERGENCY_CREDENTIAL, LOCAL_CREATOR, Origin};
 use crate::command::Command;
 use crate::grants::CredentialMaker;
 use crate::ids::Sha256;
-use crate::names::AccountName;
 use crate::password::Password;
 use crate::state::State;
 use crate::{AddAdministratorCertificate, CreateApiToken, PutAdministrator, legacy};
 
-/// The creator of a credential that was made with a node's folder.
-pub(crate) const LOCAL_CREATOR: &str = "local";
 pub(super) const TOKEN: &str = "token ";
 pub(crate) const CERTIFICATE: &str = "certificate ";
 /// The audit log names a certificate by this many digits of its fingerprint.
@@ -142,10 +139,6 @@ pub(crate) fn name_of<'a>((origin, credential): (&'a Origin, &str)) -> Option<&'
 
 pub(super) fn certificate_name(fingerprint: &Sha256) -> String {
     format!("{CERTIFICATE}{}", &fingerprint.to_string()[..FINGERPRINT_DIGITS])
-}
-
-pub(crate) fn administrator_named<'a>(state: &'a State, name: &str) -> Option<&'a Administrator> {
-    state.administrators.get(&AccountName::parse(name).ok()?)
 }
 
 /// The people who may hold the credential of this caller.

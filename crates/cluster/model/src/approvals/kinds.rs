@@ -159,7 +159,7 @@ impl ChangeKind {
 pub(super) fn is_consent(state: &State, command: &Command) -> bool {
     if let Command::Parameters(SetParameters { changes, .. }) = command {
         let doubts = [crate::parameter_names::GUARDS_DOUBT, crate::parameter_names::GUARDS_EARLY_EXPIRY];
-        return crate::gate::is_active(state) && changes.iter().any(|change| doubts.contains(&change.name.as_str()));
+        return legacy::has_gate(state) && changes.iter().any(|change| doubts.contains(&change.name.as_str()));
     }
     let Command::Queue(ChangeEvents { events, action, .. }) = command else { return false };
     let consents = match action {
@@ -168,7 +168,7 @@ pub(super) fn is_consent(state: &State, command: &Command) -> bool {
         _ => action.answer() == Some(crate::ResolveAnswer::DoItAgain),
     };
     let mut events = events.iter().filter_map(|id| state.queue.events().get(id));
-    consents && crate::gate::is_active(state) && events.any(|event| crate::gate::has_guarded_file(state, event))
+    consents && legacy::has_gate(state) && events.any(|event| crate::gate::has_guarded_file(state, event))
 }
 
 /// Whether the command could send contents to its author, who would then need no approval to read them.

@@ -45,14 +45,14 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::administrators::{Administrator, AdministratorRole};
-use crate::apply::Correction;
-use crate::audit::Origin;
 use crate::command::EncodedCommand;
 use crate::ids::Sha256;
 use crate::names::AccountName;
 use crate::state::State;
 use crate::table::Table;
 
+use crate::author::Origin;
+use crate::correction::Correction;
 pub use decisions::approvals_needed;
 pub(crate) use decisions::{change_approvals, forget_approvals_of};
 pub(crate) use difference::{ComparedCommands, hash_of};
@@ -62,9 +62,9 @@ pub use drafts::{ApprovalDraft, draft_of_approval};
 pub(crate) use effects::shares_of;
 pub use effects::{EffectKind, StaffEffect, effects_of, shares_in_words};
 pub use file_decisions::{RequestedWork, destinations_ahead, requested_work};
-pub(crate) use gate::{approvers_in, complete_old_policy, expire_requests, gated, requested_ms_of};
+pub(crate) use gate::{complete_old_policy, expire_requests, gated, requested_ms_of};
 pub use held_change::remarks_on_request;
-pub(crate) use keyholders::{LOCAL_CREATOR, Sharing, administrator_named, keeps_password_authors};
+pub(crate) use keyholders::{Sharing, keeps_password_authors};
 pub use keyholders::{has_two_people, shared_credentials};
 pub use kinds::{ChangeKind, kinds_of_change};
 pub(crate) use lock_outs::is_lock_out;
@@ -75,8 +75,6 @@ use safeguards::RequestNotes;
 pub use scim_holders::ScimHolders;
 pub use still_valid::kept_by_request;
 
-/// Starts the credential of a change that skips the approval. The admin server sets it only for a caller on the node's own host.
-pub const EMERGENCY_CREDENTIAL: &str = "EMERGENCY";
 /// Starts the credential of a caller who has a node's folder, and therefore no name.
 pub const LOCAL_CREDENTIAL: &str = "local token";
 

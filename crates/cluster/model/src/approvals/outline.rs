@@ -6,11 +6,12 @@ use serde::{Deserialize, Serialize};
 
 use super::gate::audit_request;
 use super::{ApprovalRefusal, ApprovalRequest, ApprovalStatus};
-use crate::audit::{Author, shortened};
+use crate::author::Author;
 use crate::change::{ChangeDescription, ChangeEffect};
 use crate::named::is_default;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
+use crate::text::shortened;
 
 /// Empty in a request that was made before release 0.10.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

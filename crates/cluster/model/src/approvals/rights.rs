@@ -1,7 +1,8 @@
 //! Judges effects: those of a caller, a waiting request, a row of the audit log, and a provider.
 
-use super::keyholders::{TOKEN, administrator_named, certificate_name, name_of};
+use super::keyholders::{TOKEN, certificate_name, name_of};
 use super::{EffectKind, StaffEffect, effects_of};
+use crate::administrators::administrator_named;
 use crate::{
     ChangeSshAccess, Command, Feature, IntegrationName, Origin, Password, Provision, PutAccount, PutAdministrator,
     RecordOperation, SetAdministratorEnabled, State,

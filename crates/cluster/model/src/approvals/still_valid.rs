@@ -2,7 +2,7 @@
 
 use super::lock_outs::credentials_at_reset;
 use crate::grants::{kept_credentials, kept_in_words, left_by, remedies_after};
-use crate::reviews::LoginName;
+use crate::names::LoginName;
 use crate::{
     AccountName, AdministratorRole, Command, PutAccount, PutAdministrator, RemoveAdministrator,
     SetAdministratorEnabled, State,

@@ -14,20 +14,18 @@ mod receiving;
 mod sending;
 pub(crate) mod snapshot;
 
-use crate::apply::Correction;
 use crate::history::{self, As2Detail};
 use crate::ids::TransferId;
 use crate::state::State;
 
+use crate::correction::Correction;
 pub use command::As2Command;
 use inbox::As2Inbox;
 pub(crate) use inbox::inbox_violation;
 pub use inbox::{As2Arrival, As2Message, As2Receipt, As2ReceiptDelivery, StoreAs2Message};
 use outbox::As2Outbox;
 pub(crate) use outbox::outbox_violation;
-pub use outbox::{
-    As2Answer, As2Change, As2Dispatch, As2DispatchId, As2Envelope, As2Next, As2Result, As2Sealed, As2Wait,
-};
+pub use outbox::{As2Answer, As2Change, As2Dispatch, As2Envelope, As2Next, As2Result, As2Sealed, As2Wait};
 pub(crate) use receiving::{REMOVED_PER_TICK, trim_inbox};
 pub(crate) use sending::{
     change_dispatch, close_dispatches, forget_dispatches, name_delivery_in_doubt, rerun_for_receipt, trim_outbox,

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::As2;
 use super::inbox::{ARRIVAL_RECORD_BYTES, PartnerShares};
-use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId};
+use crate::ids::{As2DispatchId, BlobId, EventId, NodeId, Sha256, TransferId};
 use crate::names::{FilePath, IntegrationName};
 use crate::ordered_map::{OrderedMap, OrderedSet};
 use crate::runs::DeliveryState;
@@ -24,22 +24,6 @@ const FAULTS_OF_MESSAGE: [&str; 7] = [
     "unknown-trading",
     "unsupported",
 ];
-
-/// Identifies a sent message. It begins with a timestamp and ends with random bits. In hexadecimal form, it starts the Message-ID.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct As2DispatchId(pub u128);
-
-impl As2DispatchId {
-    /// The part of the Message-ID before the `@`.
-    pub fn local_part(self) -> String {
-        format!("{:032x}", self.0)
-    }
-
-    /// Reads a Message-ID without angle brackets.
-    pub fn of_message_id(message_id: &str) -> Option<Self> {
-        u128::from_str_radix(message_id.split_once('@')?.0, 16).ok().map(Self)
-    }
-}
 
 /// The facts about a message that are fixed when it is sealed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -7,11 +7,10 @@ use super::As2;
 use super::inbox::{As2Arrival, As2Message, As2ReceiptDelivery, StoreAs2Message};
 use super::outbox::As2Dispatch;
 use crate::files::{self, WayIn};
-use crate::ids::{NodeId, TransferId};
+use crate::ids::{As2DispatchId, NodeId, TransferId};
 use crate::names::{AccountName, KindPattern, LaneName};
 use crate::outcome::{Outcome, Rejection};
 use crate::queue::{self, EventKind, Subject};
-use crate::recovery::LateTransfer;
 use crate::routes::{ActionKind, Route, Step};
 use crate::state::State;
 use crate::{NoSuchAccount, PutCondition, legacy, parameter_names};
@@ -32,11 +31,13 @@ struct ReceiptEvent {
 }
 
 impl As2 {
-    pub(crate) fn note_late_messages(&mut self, transfer: &LateTransfer, is_new: bool) -> Result<(), Rejection> {
-        let id = transfer.row.id;
-        if let Some((message, arrival)) =
-            transfer.received.clone().filter(|_| is_new && !self.inbox.messages.contains(&id))
-        {
+    pub(crate) fn note_late_messages(
+        &mut self,
+        id: TransferId,
+        received: Option<(As2Message, Option<As2Arrival>)>,
+        sent: &[(As2DispatchId, As2Dispatch)],
+    ) -> Result<(), Rejection> {
+        if let Some((message, arrival)) = received.filter(|_| !self.inbox.messages.contains(&id)) {
             if self.message(&message.partner, &message.message_id).is_some() {
                 return Err(Rejection::ConditionFailed);
             }
@@ -48,7 +49,7 @@ impl As2 {
                 self.inbox.remove_arrival(id);
             }
         }
-        for (dispatch, message) in &transfer.sent {
+        for (dispatch, message) in sent {
             let is_distinct = message.transfers.iter().collect::<BTreeSet<_>>().len() == message.transfers.len();
             if self.dispatch(*dispatch).is_none() && is_distinct {
                 self.outbox.insert(*dispatch, As2Dispatch { envelope: None, ..message.clone() });

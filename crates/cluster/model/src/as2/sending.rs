@@ -1,9 +1,9 @@
 //! Records sent AS2 messages and their receipts. A receipt needs no lease, because it can reach any node at any time.
 
 use super::As2;
-use super::outbox::{As2Answer, As2Change, As2Dispatch, As2DispatchId, As2Result};
+use super::outbox::{As2Answer, As2Change, As2Dispatch, As2Result};
 use crate::contents::{self, BlobRecord};
-use crate::ids::{EventId, TransferId};
+use crate::ids::{As2DispatchId, EventId, TransferId};
 use crate::outcome::{Outcome, Rejection};
 use crate::queue::{self, EventRecord, EventState};
 use crate::runs::{self, DeliveryState};

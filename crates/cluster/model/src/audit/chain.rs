@@ -7,8 +7,9 @@
 
 use ring::digest::{Context, SHA256};
 
-use super::record::{AuditId, AuditRecord, Origin, SYSTEM};
-use crate::ids::Sha256;
+use super::record::{AuditRecord, SYSTEM};
+use crate::author::Origin;
+use crate::ids::{AuditId, Sha256};
 
 /// Prefixed to the hashed data, so that a row cannot be mistaken for anything else.
 const LABEL: &[u8] = b"flotilla audit v1";

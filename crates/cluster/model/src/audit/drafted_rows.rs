@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use super::Audit;
-use super::record::{AuditId, AuditRecord};
+use super::record::AuditRecord;
 use super::retention::add_audit_row;
+use crate::ids::AuditId;
 use crate::ordered_map::OrderedMap;
 use crate::{FeedFact, State, tracking};
 

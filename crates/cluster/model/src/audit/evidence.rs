@@ -7,8 +7,9 @@ use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
 use super::Audit;
-use super::record::{AuditId, AuditRecord, Origin};
-use crate::ids::Sha256;
+use super::record::AuditRecord;
+use crate::author::Origin;
+use crate::ids::{AuditId, Sha256};
 use crate::parameter_names;
 use crate::parameters::Parameters;
 use crate::sealed::Sealed;

@@ -1,18 +1,20 @@
 //! Keeps the audit log's key and signature, removes rows by age, and records every way in which the log gets shorter.
 
 use super::Audit;
-use super::attributed::{AuditAction, Author, audit_action, write_record};
+use super::attributed::{AuditAction, audit_action, write_record};
 use super::evidence::{
     AuditChange, AuditLowering, AuditShortening, AuditSignature, DAY_MS, EarlyRemovals, RETENTION_DEFAULT_S,
     ROWS_DEFAULT,
 };
-use super::record::{AuditId, AuditRecord, Origin, SYSTEM, shortened_to};
+use super::record::{AuditRecord, SYSTEM};
 use super::retention::remove_audit_row;
+use crate::author::{Author, Origin};
 use crate::command::Command;
-use crate::ids::Sha256;
+use crate::ids::{AuditId, Sha256};
 use crate::outcome::{Outcome, Rejection};
 use crate::parameter_names::{AUDIT_RETENTION, MAX_AUDIT_RECORDS};
 use crate::state::State;
+use crate::text::shortened_to;
 use crate::{SetParameters, TooManyAuditLowerings, legacy};
 
 const SHORTEN_OPERATION: &str = "audit.shorten";
@@ -137,7 +139,7 @@ pub(super) fn count_removed_audit_row(state: &mut State, row: &AuditRecord) {
 }
 
 /// The log's limits that a user's command would lower. Refuses the command if the record has no room for them.
-pub(super) fn lowered_audit_limits(state: &State, command: &Command) -> Result<Vec<Lowered>, Rejection> {
+pub(crate) fn lowered_audit_limits(state: &State, command: &Command) -> Result<Vec<Lowered>, Rejection> {
     let changes: Vec<_> = match command {
         Command::Parameters(SetParameters { changes, .. }) => {
             changes.iter().map(|it| (&it.name, &it.node, &it.value)).collect()
@@ -168,7 +170,7 @@ fn may_forget_lowering(state: &State, lowering: &AuditLowering) -> bool {
     lowering.at_ms.saturating_add(former_s.max(RETENTION_DEFAULT_S).saturating_mul(1000)) <= state.header.clock_ms
 }
 
-pub(super) fn note_lowered_limits(state: &mut State, (origin, credential): Author<'_>, lowered: Vec<Lowered>) {
+pub(crate) fn note_lowered_limits(state: &mut State, (origin, credential): Author<'_>, lowered: Vec<Lowered>) {
     let short = |text: &str| shortened_to(text.to_owned(), LOWERING_TEXT_MAX_BYTES);
     for (parameter, from, to) in lowered {
         let mut record = state.audit.shortening();
@@ -191,7 +193,7 @@ pub(super) fn note_lowered_limits(state: &mut State, (origin, credential): Autho
 }
 
 /// `None` for the changes that only nodes propose.
-pub(super) fn action_for_audit_log(change: &AuditChange) -> Option<AuditAction> {
+pub(crate) fn action_for_audit_log(change: &AuditChange) -> Option<AuditAction> {
     match change {
         AuditChange::ReplaceKey(key) => audit_action("audit.replace-key", key.fingerprint()),
         _ => None,

@@ -4,8 +4,8 @@
 //! |---|---|
 //! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `record` | the rows and their index |
-//! | `attributed`, `operations` | applying and recording the commands of users |
-//! | `retention`, `room` | adding and removing rows |
+//! | `attributed` | recording the commands of users |
+//! | `retention` | adding and removing rows |
 //! | `drafted_rows` | the rows of a large batch before its commit |
 //! | `chain` | the hash chain |
 //! | `evidence`, `evidence_changes` | the key, the signature and early removals |
@@ -17,21 +17,19 @@ mod command;
 mod drafted_rows;
 mod evidence;
 mod evidence_changes;
-mod operations;
 mod record;
 mod rejection;
 mod retention;
-mod room;
 pub(crate) mod snapshot;
 
 use std::ops::Deref;
 
 use crate::table::Table;
 
-pub(crate) use attributed::{
-    AuditAction, Author, attributed, audit_action, carried_out, carried_out_with, effect_since, repeats_key,
-    write_described, write_record,
-};
+pub use crate::apply::check_room;
+pub use crate::author::Origin;
+pub use crate::ids::AuditId;
+pub(crate) use attributed::{AuditAction, audit_action, effect_since, write_described, write_record};
 pub use chain::{ChainCheck, ChainError};
 pub use command::AuditCommand;
 pub(crate) use drafted_rows::DraftedRows;
@@ -39,14 +37,13 @@ pub use evidence::{
     AuditChange, AuditKey, AuditLowering, AuditShortening, AuditSignature, EarlyRemovals, is_signature_due,
 };
 pub use evidence_changes::is_shortening_due;
-pub(crate) use operations::action_of;
+pub(crate) use evidence_changes::{action_for_audit_log, lowered_audit_limits, note_lowered_limits};
 use record::AuditIndex;
-pub use record::{AuditId, AuditRecord, Origin};
-pub(crate) use record::{SYSTEM, shortened, shortened_to};
+pub use record::AuditRecord;
+pub(crate) use record::SYSTEM;
 pub use rejection::AuditRejection;
 pub use retention::check_holds;
-pub(crate) use retention::check_keeps_rows_since;
-pub use room::check_room;
+pub(crate) use retention::{check_keeps_rows_since, keeps_all_rows};
 
 /// The audit log, readable as a table, and its key and signature.
 #[derive(Clone, Default)]
@@ -61,6 +58,10 @@ pub struct Audit {
 }
 
 impl Audit {
+    pub(crate) fn rows_of_administrators(&self) -> u64 {
+        self.index.of_administrators.len() as u64 + self.index.extra_rows_of_administrators
+    }
+
     pub fn rows(&self) -> &Table<AuditId, AuditRecord> {
         &self.rows
     }

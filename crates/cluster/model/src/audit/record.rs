@@ -6,36 +6,15 @@ use std::hash::{Hash, Hasher};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::added::OptionWith;
+use crate::author::Origin;
 use crate::change::ChangeDescription;
-use crate::ids::Sha256;
+use crate::ids::{AuditId, Sha256};
 use crate::ordered_map::OrderedSet;
 
-/// The maximum length of a row's author, address and credential, in bytes. Releases up to 0.9 truncate every text of a row to it.
-pub(crate) const TEXT_MAX_BYTES: usize = 1024;
 /// A row counts once more against `Audit.maxRecords` for each this many bytes, so the limit also bounds the log's memory.
 const ROW_BYTES: usize = 8 << 10;
 /// The author and the credential of rows that no user requested.
 pub(crate) const SYSTEM: (&str, &str) = ("system", "none");
-
-/// The user on whose behalf a command is proposed.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Origin {
-    /// The administrator's name, or `local` for a user with access to a node's own folder.
-    pub who: String,
-    /// The address that the request came from.
-    pub remote: String,
-}
-
-/// The number of an audit log row, in chronological order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct AuditId(pub u64);
-
-impl std::fmt::Display for AuditId {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        self.0.fmt(formatter)
-    }
-}
 
 /// One recorded change, or a read of partners' data.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -161,26 +140,10 @@ impl AuditIndex {
     }
 }
 
-/// Truncates a text to the maximum length for a row.
-pub(crate) fn shortened(text: String) -> String {
-    shortened_to(text, TEXT_MAX_BYTES)
-}
-
-pub(crate) fn shortened_to(mut text: String, max_bytes: usize) -> String {
-    if text.len() > max_bytes {
-        let mut end = max_bytes - '…'.len_utf8();
-        while !text.is_char_boundary(end) {
-            end -= 1;
-        }
-        text.truncate(end);
-        text.push('…');
-    }
-    text
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::text::{TEXT_MAX_BYTES, shortened};
 
     #[test]
     fn long_texts_are_truncated_at_a_character_boundary() {

@@ -5,13 +5,14 @@
 use super::Audit;
 use super::chain::Link;
 use super::evidence_changes::count_removed_audit_row;
-use super::record::{AuditId, AuditRecord};
+use super::record::AuditRecord;
 use crate::command::Command;
+use crate::ids::AuditId;
 use crate::outcome::Rejection;
-use crate::parameter_names::MAX_AUDIT_RECORDS;
+use crate::parameter_names::{AUDIT_WHEN_FULL, MAX_AUDIT_RECORDS};
 use crate::parameters::Parameters;
 use crate::state::State;
-use crate::{BatchRefused, ParameterChange, ParameterChanges, SetParameters, legacy, tracking};
+use crate::{BatchRefused, Feature, ParameterChange, ParameterChanges, SetParameters, legacy, tracking};
 
 /// The maximum number of rows that one command removes for each of the two removal reasons. If the limit is lowered, the log shrinks over
 /// several commands.
@@ -64,8 +65,7 @@ pub(super) fn add_audit_row(state: &mut State, row: AuditRecord) {
         let Some((&oldest, _)) = state.audit.first() else { break };
         let protected = &state.audit.index.of_administrators;
         let protected_rows = protected.len() as u64 + state.audit.index.extra_rows_of_administrators;
-        let stays =
-            protects && protected.contains(&oldest) && (protected_rows <= limit || super::room::keeps_all_rows(state));
+        let stays = protects && protected.contains(&oldest) && (protected_rows <= limit || keeps_all_rows(state));
         if stays || state.audit.len() == 1 || state.audit.counted_rows() <= limit {
             break;
         }
@@ -77,7 +77,7 @@ pub(super) fn add_audit_row(state: &mut State, row: AuditRecord) {
 pub(crate) fn check_keeps_rows_since(state: &State, earlier: &State) -> Result<(), Rejection> {
     let first = AuditId(earlier.audit.last().map_or(1, |(id, _)| id.0 + 1));
     if !legacy::describes_changes(state)
-        || super::room::keeps_all_rows(state)
+        || keeps_all_rows(state)
         || state.audit.first().is_none_or(|(oldest, _)| *oldest <= first)
     {
         return Ok(());
@@ -90,7 +90,7 @@ pub fn check_holds(state: &State, commands: &[Command]) -> Result<(), Rejection>
     let sets_limit = |command: &Command| matches!(command, Command::Parameters(SetParameters { changes: ParameterChanges::One(ParameterChange { name, .. }), .. }) if name == MAX_AUDIT_RECORDS);
     let rows = commands.iter().filter(|command| command.is_of_configuration()).count() as u64;
     let fits = rows < state.parameters.audit_rows_max() || commands.iter().any(sets_limit);
-    if fits || super::room::keeps_all_rows(state) { Ok(()) } else { Err(state.parameters.too_many_audit_rows()) }
+    if fits || keeps_all_rows(state) { Ok(()) } else { Err(state.parameters.too_many_audit_rows()) }
 }
 
 fn append_audit_row(state: &mut State, row: AuditRecord) {
@@ -139,4 +139,9 @@ fn remove_old_runs(state: &mut State, until: u64, rows_max: u64) -> AuditId {
         removed_until = end.0 - 1;
     }
     AuditId(removed_until)
+}
+
+pub(crate) fn keeps_all_rows(state: &State) -> bool {
+    let refuses = state.parameters.effective(AUDIT_WHEN_FULL, None).is_some_and(|row| row.value == "refuse");
+    (refuses || state.approvals.policy().is_some()) && state.formats().has(Feature::StaffPermits)
 }

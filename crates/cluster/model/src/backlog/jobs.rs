@@ -12,10 +12,11 @@ use super::Backlog;
 use super::rejected_names::{drop_names, drop_own_names};
 use super::staging::StagedPart;
 use crate::command::EncodedCommand;
+use crate::contents::drop_former_holders;
 use crate::ids::{BlobId, EventId, NodeId, TransferId, WorkerId};
 use crate::names::{AccountName, EventKey};
-use crate::queue::StepReport;
 use crate::state::State;
+use crate::step_report::StepReport;
 use crate::transfers::{self, AddressedNote};
 use crate::{NewAccount, contents, legacy};
 
@@ -127,12 +128,4 @@ fn drop_holders(state: &mut State, after: Option<BlobId>, items: &mut usize) -> 
     blobs.iter().for_each(|blob| drop_former_holders(state, *blob));
     *items -= blobs.len();
     (*items == 0).then(|| Job::DropHolders { after: blobs.last().copied() })
-}
-
-/// Removes former members from the holders of one blob.
-pub(crate) fn drop_former_holders(state: &mut State, blob: BlobId) {
-    let members = &state.members;
-    if state.contents.get(&blob).is_some_and(|row| !row.holders.iter().all(|node| members.contains(node))) {
-        state.contents.change_holders(blob, |holders| holders.retain(|node| members.contains(node)));
-    }
 }

@@ -14,7 +14,7 @@ mod staging;
 
 use crate::table::Table;
 
-pub(crate) use jobs::{Job, drop_former_holders, queue_job, work_off};
+pub(crate) use jobs::{Job, queue_job, work_off};
 pub(crate) use rejected_names::queue_names_of;
 pub(crate) use staging::{PART_BYTES_MAX, Stageable, StagedPart, in_parts, stage_part};
 

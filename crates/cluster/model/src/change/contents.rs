@@ -4,7 +4,8 @@ use super::partners::Owners;
 use super::rows::Row;
 use super::subjects::Subject;
 use crate::State;
-use crate::contents::{ReferenceId, find_reference};
+use crate::contents::ReferenceId;
+use crate::inventory::find_reference;
 
 pub(super) fn subject(state: &State, id: ReferenceId) -> Subject {
     let found = find_reference(state, id);

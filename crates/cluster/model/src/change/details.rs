@@ -4,6 +4,7 @@ use super::Fields;
 use super::rows::{self, Row};
 use crate::command::Command;
 use crate::encryption::ErasureChange;
+use crate::text::in_utc;
 use crate::{
     ChangeErasure, ChangeEvents, CreateApiToken, CreateJoinToken, DistrustAuthority, EventAction, FinishRotation,
     PutAccount, RecordOperation, ResolveAnswer, RestoreLateFiles,
@@ -26,9 +27,7 @@ pub(crate) fn details_of(command: &Command) -> Fields {
         }
         C::Files(crate::RemoveArchivedFiles {
             files: crate::ArchiveSelection::WithDeliveries { site, before_ms, .. },
-        }) => {
-            row.with("archived before", crate::guards::in_utc(*before_ms)).with("also sent to the site", site.clone())
-        }
+        }) => row.with("archived before", in_utc(*before_ms)).with("also sent to the site", site.clone()),
         C::Files(crate::RemoveArchivedFiles { files: crate::ArchiveSelection::OfAccount { before_ms, .. } }) => {
             let before = i64::try_from(*before_ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
             row.with("archived before", before.unwrap_or(jiff::Timestamp::MAX).to_string())

@@ -80,13 +80,13 @@ pub(super) fn decided_holds(state: &State, events: &[EventId], action: &EventAct
 fn hold_in_words(state: &State, event: &EventRecord) -> Option<String> {
     let hold = state.runs.hold(event.id)?;
     let mut words = format!("held: {}", hold.reason);
-    if let Some(id) = hold.earlier.filter(|id| *id != crate::Hold::UNKNOWN_FILE || !crate::gate::is_active(state)) {
+    if let Some(id) = hold.earlier.filter(|id| *id != crate::Hold::UNKNOWN_FILE || !crate::legacy::has_gate(state)) {
         // The readers of this description may not see the files of another account.
         let own = state.transfer(id).filter(|row| row.account == event.account);
         let path = own.map(|row| format!(" ({})", row.path)).unwrap_or_default();
         words = format!(
             "{words}; earlier file: {}{path}",
-            if crate::gate::is_active(state) { id.in_words() } else { format!("transfer {id}") }
+            if crate::legacy::has_gate(state) { id.in_words() } else { format!("transfer {id}") }
         );
     }
     for line in crate::gate::earlier_copies(state, event).lines {

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::AffectedPartners;
-use crate::configuration::Mention;
 use crate::expectations::ExpectationOwner;
+use crate::mention::Mention;
 use crate::names::{AccountName, GroupName, IntegrationName};
 use crate::partners::AccountSettings;
 use crate::routes::{Route, SharedRoute, Step};

@@ -142,7 +142,7 @@ impl Command {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::audit::Origin;
+    use crate::author::Origin;
     use crate::command::VersionedRow;
 
     #[test]

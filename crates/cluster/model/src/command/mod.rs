@@ -8,10 +8,11 @@ mod numbers;
 
 use serde::{Deserialize, Serialize};
 
-use crate::audit::Origin;
+use crate::author::Origin;
 use crate::ids::{BlobId, Sha256};
 use crate::names::{AccountName, KindPattern, LaneName};
-use crate::queue::{NewEvent, Payload};
+use crate::payload::Payload;
+use crate::queue::NewEvent;
 use crate::routes::Step;
 use crate::sealed::Sealed;
 use crate::{

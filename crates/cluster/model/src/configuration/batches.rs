@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use super::draft::{BatchDraft, DraftKey, forget_draft_of};
 use super::manual::{FileItem, digest_of_item, noting_manual_changes, settle_item};
-use crate::audit::{self, Author, audit_action};
+use crate::audit::{self, audit_action};
+use crate::author::Author;
 use crate::backlog::{Job, PART_BYTES_MAX, Stageable, StagedPart, in_parts};
 use crate::command::{Command, EncodedCommand};
 use crate::outcome::{Outcome, Rejection};
@@ -157,7 +158,7 @@ impl BatchContents {
         command: &Command,
         now_ms: u64,
     ) -> Result<Outcome, Rejection> {
-        let mut apply = |copy: &mut State| audit::carried_out_with(copy, describer, by, command, now_ms);
+        let mut apply = |copy: &mut State| crate::apply::carried_out_with(copy, describer, by, command, now_ms);
         if self.settled.is_empty() { noting_manual_changes(state, &by.0.who, command, apply) } else { apply(state) }
     }
 }

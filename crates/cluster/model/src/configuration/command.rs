@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::draft;
-use crate::audit::Origin;
+use crate::author::Origin;
 use crate::{EncodedCommand, FileItem, Outcome, Rejection, State, backlog};
 
 /// A command that concerns the configuration as a whole.

@@ -8,9 +8,11 @@
 //! | `draft` | the work of a large batch, in steps before its commit |
 //! | `references` | the settings that name an account, a group or an integration |
 //! | `manual` | changes by hand, which a configuration file must not undo |
+//! | `account_import` | many new accounts in one step |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 pub(crate) mod access;
+mod account_import;
 mod batches;
 mod command;
 mod draft;
@@ -19,10 +21,12 @@ mod references;
 mod rejection;
 pub(crate) mod snapshot;
 
-use crate::apply::Correction;
 use crate::table::Table;
 
+use crate::correction::Correction;
+pub use crate::routes::{RouteInUse, routes_in_use};
 pub use access::AccessDeclaration;
+pub(crate) use account_import::import_accounts;
 pub use batches::batch_of;
 pub(crate) use batches::{commit_batch, configuration_digest};
 pub use command::ConfigurationCommand;
@@ -33,11 +37,10 @@ pub use draft::{draft_position, next_draft_step, order_for_draft, upload_wait_of
 use manual::ManualChanges;
 pub use manual::{ConfigurationItem, FileItem, ManualReview, OverwrittenChange, Stated, settlement, undone_by_request};
 pub(crate) use manual::{note_manual_account, noting_manual_changes, only_withdraws_access};
-pub(crate) use references::{Mention, has_lost_references};
+pub(crate) use references::has_lost_references;
 pub use references::{
-    PendingUsers, Reference, RouteInUse, Users, is_later_account, later_accounts_of, missing_accounts, pending_users,
-    routes_in_use, routes_of_account, routes_to_any_account, senders_to, users_of_account, users_of_group,
-    users_of_integration,
+    PendingUsers, Reference, Users, is_later_account, later_accounts_of, missing_accounts, pending_users,
+    routes_of_account, routes_to_any_account, senders_to, users_of_account, users_of_group, users_of_integration,
 };
 pub use rejection::ConfigurationRejection;
 

@@ -1,12 +1,8 @@
-//! The commands that concern contents and their copies, and the rule that applies each.
+//! The commands that concern contents and their copies. `apply` dispatches them.
 
 use serde::{Deserialize, Serialize};
 
-use super::carried::contents_written;
-use super::copies::{replica_added, replica_lost};
-use super::object_store::change_object;
-use super::rebalancing::drop_replica;
-use crate::{BlobId, NodeId, ObjectChange, Outcome, Rejection, SessionId, State};
+use crate::{BlobId, NodeId, ObjectChange, SessionId};
 
 /// A command that concerns contents and their copies.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,17 +38,4 @@ pub enum ContentCommand {
     RemoveUnavailable {
         reference: super::ReferenceId,
     },
-}
-
-impl ContentCommand {
-    pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
-        match self {
-            Self::RemoveUnavailable { reference } => super::lost::remove_unavailable(state, *reference),
-            Self::ReplicaAdded { blob, node } => replica_added(state, *blob, *node),
-            Self::ReplicaLost { blob, node } => replica_lost(state, *blob, *node),
-            Self::DropReplica { blob, node, verified } => drop_replica(state, *blob, *node, verified),
-            Self::ContentsWritten { node, contents } => contents_written(state, *node, contents),
-            Self::ChangeObject { blob, change, now_ms } => change_object(state, *blob, change, *now_ms),
-        }
-    }
 }

@@ -4,11 +4,11 @@ use super::Contents;
 use super::blob::BlobRecord;
 use super::carried::carry_while_needed;
 use super::zones::loses_zone_without;
+use crate::NoSuchBlob;
 use crate::ids::{BlobId, NodeId};
 use crate::members::Member;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
-use crate::{NoSuchBlob, backlog};
 
 /// The replication requirement for a file's contents.
 struct CopyRequirement {
@@ -142,7 +142,7 @@ pub(crate) fn check_holders(state: &State, holders: &[NodeId]) -> Result<Vec<Nod
     Ok(copies)
 }
 
-pub(super) fn replica_added(state: &mut State, blob: BlobId, node: NodeId) -> Result<Outcome, Rejection> {
+pub(crate) fn replica_added(state: &mut State, blob: BlobId, node: NodeId) -> Result<Outcome, Rejection> {
     state.members.check_may_hold_contents(node)?;
     let add = |holders: &mut Vec<NodeId>| {
         if let Err(at) = holders.binary_search(&node) {
@@ -154,8 +154,8 @@ pub(super) fn replica_added(state: &mut State, blob: BlobId, node: NodeId) -> Re
     Ok(Outcome::Done)
 }
 
-pub(super) fn replica_lost(state: &mut State, blob: BlobId, node: NodeId) -> Result<Outcome, Rejection> {
-    backlog::drop_former_holders(state, blob);
+pub(crate) fn replica_lost(state: &mut State, blob: BlobId, node: NodeId) -> Result<Outcome, Rejection> {
+    drop_former_holders(state, blob);
     // The last holder stays listed even though its copy may be damaged, because an operator may still salvage part of it.
     let remove = |holders: &mut Vec<NodeId>| {
         if *holders != [node] {
@@ -165,4 +165,12 @@ pub(super) fn replica_lost(state: &mut State, blob: BlobId, node: NodeId) -> Res
     state.contents.change_holders(blob, remove).ok_or(NoSuchBlob)?;
     super::unreadable::mark_unreadable(state, blob, Some(node));
     Ok(Outcome::Done)
+}
+
+/// Removes former members from the holders of one blob.
+pub(crate) fn drop_former_holders(state: &mut State, blob: BlobId) {
+    let members = &state.members;
+    if state.contents.get(&blob).is_some_and(|row| !row.holders.iter().all(|node| members.contains(node))) {
+        state.contents.change_holders(blob, |holders| holders.retain(|node| members.contains(node)));
+    }
 }

@@ -153,7 +153,7 @@ impl Contents {
     }
 
     /// Records that a new blob, whose row still has the clear values, stores this ciphertext.
-    pub(super) fn note_encrypted(&mut self, blob: BlobId, ciphertext: Ciphertext) {
+    pub(crate) fn note_encrypted(&mut self, blob: BlobId, ciphertext: Ciphertext) {
         if let Some(clear) = self.rows.get(&blob).cloned() {
             let (length, sha256) = (clear.length, Sha256(clear.hash.0));
             let row = EncryptedBlob { key: ciphertext.key, length, sha256, contents: None };

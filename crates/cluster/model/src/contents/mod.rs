@@ -16,7 +16,7 @@
 //! | `carried` | small contents that travel in the log |
 //! | `encrypted` | the link between contents and encrypted blobs |
 //! | `object_store` | copies in an object store |
-//! | `references`, `lost` | everything that holds contents; giving up contents that cannot be read |
+//! | `references`, `lost` | the kinds of holders; contents that cannot be read |
 //! | `unreadable` | last copies that are damaged or missing |
 //! | `recount` | deferred reference counting |
 //! | `snapshot` | the tables in a snapshot, and their digests |
@@ -46,31 +46,34 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::apply::Correction;
 use crate::ids::{BlobId, NodeId};
 use crate::ordered_map::OrderedMap;
-use crate::queue::Payload;
 use crate::table::Table;
-use crate::transfers::WaitingTransfers;
+use crate::transfers::{WaitingTransfers, redate_transfer};
 
+use crate::correction::Correction;
+pub use crate::inventory::{PassingReferences, Reference, find_reference, references, references_outside_folders};
+use crate::payload::Payload;
 pub use blob::{BlobRecord, BlobTable};
-pub(crate) use carried::with_contents;
+pub(crate) use carried::contents_written;
 pub use command::ContentCommand;
-pub(crate) use copies::{check_holders, count_held_only_by};
+pub(crate) use copies::{check_holders, count_held_only_by, drop_former_holders, replica_added, replica_lost};
 pub use copies::{is_short_of_copies, is_written_enough, written_holders};
 pub use encrypted::EncryptedBlob;
 use encrypted::EncryptedBlobs;
 pub use holders::Holders;
 pub use lost::{ReferenceId, is_available};
 use object_store::ObjectIndex;
-pub use object_store::{ObjectChange, ObjectCounts, PassingReferences, StoredObject};
+pub(crate) use object_store::change_object;
+pub use object_store::{ObjectChange, ObjectCounts, StoredObject};
 pub use placement::{ZONES_WANTED, needed_zones, sort_for_reading, would_lose_zone};
+pub(crate) use rebalancing::drop_replica;
 pub use rebalancing::lasting_replicas;
 use recount::Recount;
 pub(crate) use recount::{
     Change, check_backlog, count_folder, recount, recount_rows, release_content, release_contents,
 };
-pub use references::{Holder, Reference, find_reference, references, references_outside_folders};
+pub use references::Holder;
 pub use rejection::ContentRejection;
 pub use replicas::{lacks_copies, may_carry_contents};
 pub use store_faults::{has_sound_store_besides, record_store_fault, store_fault};
@@ -119,7 +122,7 @@ impl Contents {
 
     pub(crate) fn redate(&mut self, by: Correction) {
         let mut waiting = self.waiting.rows().clone();
-        waiting.change_all(|row| by.redate_transfer(row));
+        waiting.change_all(|row| redate_transfer(row, by));
         self.waiting = waiting.into();
     }
 }
@@ -228,7 +231,7 @@ impl Contents {
     }
 
     /// Keeps the bytes of a new blob in the state.
-    fn carry(&mut self, id: BlobId, bytes: Payload) {
+    pub(crate) fn carry(&mut self, id: BlobId, bytes: Payload) {
         if let Some(row) = self.rows.get(&id) {
             let awaited = row.holders.clone();
             self.put_carried(id, CarriedContent { bytes, awaited });

@@ -1,7 +1,5 @@
 //! Contents move to an object store in two steps: the store gets a copy, and later the nodes delete theirs.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use super::Contents;
@@ -147,36 +145,7 @@ impl Contents {
     }
 }
 
-/// The references of work in progress, by contents. An object store takes only contents that have a further reference: that of a file, the
-/// archive or the history.
-pub struct PassingReferences(BTreeMap<BlobId, usize>);
-
-impl PassingReferences {
-    /// Reads the unfinished uploads, runs, AS2 messages and links, and the quarantine.
-    pub fn of(state: &State) -> Self {
-        let mut counts = BTreeMap::new();
-        super::references::passing_references(state).for_each(|one| *counts.entry(one.blob).or_default() += 1);
-        Self(counts)
-    }
-
-    /// Whether the blobs' rows count exactly the references that exist. If so, no file names contents that lack a row, and nobody has to
-    /// look at each file. Reads all blobs and events. False while references wait to be counted.
-    pub fn add_up(&self, state: &State) -> bool {
-        let of_events = state.queue.events().values().filter(|event| event.file().is_some()).count();
-        let lasting = state.files.len() + state.archive.len() + state.history.contents().count();
-        let counted: usize = state.contents.values().map(|row| row.references as usize).sum();
-        state.contents.recounts().is_empty() && counted == self.0.values().sum::<usize>() + of_events + lasting
-    }
-
-    /// Whether the blob has no other references.
-    pub fn are_all_of(&self, state: &State, blob: BlobId) -> bool {
-        let contents = state.contents.contents_of(blob);
-        let passing = self.0.get(&contents).copied().unwrap_or(0) + state.queue.events_of_contents(contents).count();
-        state.contents.get(&blob).is_none_or(|row| row.references as usize <= passing)
-    }
-}
-
-pub(super) fn change_object(
+pub(crate) fn change_object(
     state: &mut State,
     blob: BlobId,
     change: &ObjectChange,

@@ -20,7 +20,7 @@ pub fn lasting_replicas(state: &State) -> usize {
     state.parameters.wanted_replicas().min(members).max(least)
 }
 
-pub(super) fn drop_replica(
+pub(crate) fn drop_replica(
     state: &mut State,
     blob: BlobId,
     node: NodeId,

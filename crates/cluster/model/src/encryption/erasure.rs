@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::Encryption;
-use crate::audit::shortened;
 use crate::command::Command;
 use crate::ids::{BlobId, EventId, NodeId};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
+use crate::text::shortened;
 use crate::{ChangeErasure, legacy, queue};
 
 /// The most journal entries that one command drops.
@@ -95,11 +95,6 @@ impl Encryption {
 /// Whether the journal has an entry of this event or of an earlier one.
 pub fn has_history_until(state: &State, until: EventId) -> bool {
     state.queue.journal().iter().next().is_some_and(|entry| entry.id <= until)
-}
-
-/// Whether a node may delete its copy of a blob that the state does not list, although it has never seen the blob there.
-pub fn is_known_as_deleted(state: &State, blob: BlobId) -> bool {
-    was_committed(state, blob) || state.history.has_replaced(blob)
 }
 
 /// Whether the transfer log proves that the upload of these contents was committed. No command can introduce them again.

@@ -15,15 +15,16 @@ mod erasure;
 mod rejection;
 pub(crate) mod snapshot;
 
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::table::Table;
 
+pub use crate::history::is_known_as_deleted;
 pub use command::EncryptionCommand;
 pub use data_key::{
     CONVERSIONS_MAX, Ciphertext, Conversion, DATA_KEYS_MAX, DataKeyRow, EncryptionChange, KeyUsage,
     REENCRYPTED_EVENTS_MAX, Retirement, is_erasure_of_converted_due, is_key_unused, left_to_convert, nodes_holding_key,
 };
-pub use erasure::{Erasure, ErasureChange, NodeErasure, has_history_until, is_known_as_deleted, was_committed};
+pub use erasure::{Erasure, ErasureChange, NodeErasure, has_history_until, was_committed};
 pub(crate) use erasure::{note_deletion, note_end_of_data, release_now, settle_erasure};
 pub use rejection::EncryptionRejection;
 

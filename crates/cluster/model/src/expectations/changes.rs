@@ -7,15 +7,14 @@ use super::expectation::{Expectation, ExpectationKey, ExpectationOwner, Expected
 use super::results::record_deadline_result;
 use super::watch::{Deadline, DeadlineChange, DeadlinePlan, DeadlineState, DeadlineWatch};
 use crate::ids::NodeId;
-use crate::outcome::{Outcome, Rejection};
-use crate::partners::check_version;
+use crate::outcome::{Outcome, Rejection, check_version};
 use crate::queue::{self, MailKind};
 use crate::state::State;
 use crate::table::Table;
 use crate::tracking::{self, FeedFact};
 use crate::{ExpectationTooLarge, NoSuchAccount, NoSuchExpectation, NoSuchGroup, TooManyExpectations, legacy};
 
-const MAIL: MailKind = MailKind { kind: Expectation::MAIL_KIND, lane: "expected-files" };
+const MAIL: MailKind = MailKind { kind: Expectation::MAIL_KIND, lane: "expected-files", is_alarm: true };
 
 impl Expectations {
     /// The primary removes the deadlines afterwards, because a group can have thousands.

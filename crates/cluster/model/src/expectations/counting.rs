@@ -9,11 +9,12 @@ use crate::files::{self, FileRecord, Receiver};
 use crate::ids::{Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::partners;
+use crate::protocol::Protocol;
 use crate::queue::EventRecord;
 use crate::routes::{self, Route};
 use crate::state::State;
 use crate::tracking::Activity;
-use crate::transfers::{Protocol, Transfer};
+use crate::transfers::Transfer;
 
 pub(super) fn contents_of(sha256: Sha256) -> u128 {
     sha256.0.first_chunk().map_or(0, |bytes| u128::from_le_bytes(*bytes))
@@ -53,7 +54,7 @@ pub(super) fn can_count(state: &State, row: &Transfer, path: &FilePath) -> bool 
         || is_refused
         || crate::links::is_unasked(state, row)
         || state.contents.is_held(row.blob)
-        || files::temporary_names(state).contain(path.file_name()))
+        || crate::parameters::temporary_names(state).contain(path.file_name()))
 }
 
 pub(super) fn arrival_of(state: &State, row: &Transfer, path: &FilePath, at_ms: u64) -> CountedFile {

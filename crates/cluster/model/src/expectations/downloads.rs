@@ -9,9 +9,9 @@ use super::expectation::{ExpectationKind, expectations_for};
 use crate::formats::Feature;
 use crate::ids::{BlobId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
+use crate::protocol::Protocol;
 use crate::state::State;
 use crate::tracking::Activity;
-use crate::transfers::Protocol;
 
 /// The account's newest actions among which the earlier parts are sought.
 const ACTIONS_MAX: usize = 200;

@@ -16,8 +16,8 @@ use super::changes::check_expectation_owner;
 use super::watch::{DeadlineState, DeadlineWatch};
 use crate::named::is_default;
 use crate::names::{AccountName, ExpectationName, FilePath, GroupName, IntegrationName};
-use crate::routes::matches_pattern;
 use crate::state::State;
+use crate::text::matches_pattern;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

@@ -24,11 +24,11 @@ mod watch;
 
 use std::ops::Deref;
 
-use crate::apply::Correction;
-use crate::configuration::Mention;
 use crate::indexed_table::IndexedTable;
 use crate::table::Table;
 
+use crate::correction::Correction;
+use crate::mention::Mention;
 pub use command::ExpectationCommand;
 pub(crate) use counting::{
     count_expected_arrival, count_expected_deliveries, count_expected_download, count_expected_placement,

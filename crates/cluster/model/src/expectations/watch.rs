@@ -4,7 +4,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::expectation::{Expectation, ExpectationKey, ExpectationKind, ExpectedFiles};
 use crate::added::{Added, OptionWith};
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::failure_text::FailureText;
 use crate::ids::{EventId, TransferId};
 use crate::indexed_table::IndexedRow;

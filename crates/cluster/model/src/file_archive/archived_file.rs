@@ -6,9 +6,10 @@ use crate::added::{Added, OptionWith};
 use crate::files::ArrivalNotes;
 use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
-use crate::runs::NamedValues;
+use crate::protocol::Protocol;
+use crate::routes::NamedValues;
 use crate::state::State;
-use crate::transfers::{Protocol, Transfer, TransferState};
+use crate::transfers::{Transfer, TransferState};
 use crate::{Destination, NameScope};
 
 /// A hundred years.

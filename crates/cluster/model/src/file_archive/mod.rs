@@ -18,13 +18,13 @@ pub(crate) mod snapshot;
 
 use std::ops::Deref;
 
-use crate::apply::Correction;
 use crate::ids::{BlobId, EventId, TransferId};
 use crate::ordered_map::{OrderedMap, OrderedSet};
 use crate::state::State;
 use crate::table::Table;
 use crate::transfers::Volume;
 
+use crate::correction::Correction;
 pub use archived_file::{ARCHIVE_DAYS_MAX, ArchivedArrival, ArchivedAs, ArchivedDelivery, ArchivedFile};
 use keeping::OutgoingName;
 pub(crate) use keeping::{keep_arrival, keep_late, keep_received, keep_sent, note_outgoing};

@@ -10,8 +10,8 @@ use crate::ids::{EventId, NodeId, TransferId};
 use crate::names::FilePath;
 use crate::outcome::{Outcome, Rejection};
 use crate::queue::{EventRecord, FileSubject};
-use crate::routes::{ActionKind, Step};
-use crate::runs::{self, NamedValues, RunValues, StepProgress, WorkFile};
+use crate::routes::{ActionKind, NamedValues, Step};
+use crate::runs::{self, RunValues, StepProgress, WorkFile};
 use crate::state::State;
 use crate::transfers::Transfer;
 use crate::{
@@ -182,7 +182,7 @@ fn check_not_under_way(
     };
     let open = state.transfers.get(&transfer).into_iter().flat_map(|row| row.open_runs());
     // The transfer may have left the log.
-    let account = files.first().map(|one| &one.account).filter(|_| crate::gate::is_active(state));
+    let account = files.first().map(|one| &one.account).filter(|_| crate::legacy::has_gate(state));
     let open = open.chain(account.into_iter().flat_map(|account| state.runs.with_files_of(account)));
     match open.filter_map(|event| state.queue.events().get(&event)).find(is_same) {
         Some(event) => Err(ResendUnderWay { event: event.id }.into()),

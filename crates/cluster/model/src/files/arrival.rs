@@ -5,9 +5,10 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::added::{Added, OptionWith};
 use crate::ids::{Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
+use crate::protocol::Protocol;
 use crate::runs::{ArchiveLinks, FileFault};
 use crate::state::State;
-use crate::transfers::{KnownName, NameBound, NameScope, Protocol, Transfer, TransferState, Undelivered};
+use crate::transfers::{KnownName, NameBound, NameScope, Transfer, TransferState, Undelivered};
 
 /// The number of receivers that a transfer records. Each needs a step or a shared folder of its own.
 const RECEIVERS_MAX: usize = 256;

@@ -6,15 +6,16 @@ use super::arrival::{Receiver, WayIn, path_before_numbering};
 use super::entries::{dated_after_former, keeping, let_go_of};
 use super::file::FileRecord;
 use super::folder::Entry;
-use super::temporary_names::temporary_names;
 use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
+use crate::parameters::temporary_names;
+use crate::protocol::Protocol;
 use crate::queue::EventRecord;
 use crate::routes::{self, Routing};
 use crate::runs::WorkFile;
 use crate::state::State;
 use crate::tracking::{self, Activity, ActivityKind, DownloadedFile};
-use crate::transfers::{self, Protocol, Transfer, Volume};
+use crate::transfers::{self, Transfer, Volume};
 use crate::{expectations, legacy, uploads};
 
 /// A file at the moment at which it gets a name.

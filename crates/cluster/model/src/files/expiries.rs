@@ -5,14 +5,13 @@ use std::ops::Bound;
 use serde::{Deserialize, Serialize};
 
 use super::storing::drop_file;
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::ids::{BlobId, EventId};
 use crate::names::{AccountName, FilePath};
-use crate::outcome::{Outcome, Rejection};
+use crate::protocol::Protocol;
 use crate::runs::{self, WorkFile};
 use crate::state::State;
-use crate::tracking::{self, Activity, ActivityKind};
-use crate::transfers::Protocol;
+use crate::tracking::{Activity, ActivityKind};
 
 /// The maximum number of rows that one tick ends.
 const EXPIRED_MAX: usize = 256;
@@ -70,8 +69,8 @@ fn forget_stale_expiries(state: &mut State) {
     }
 }
 
-/// Each deletion is recorded as activity of the account, because the file's transfer may have left the log long ago.
-pub(crate) fn expire_files(state: &mut State) -> Result<Outcome, Rejection> {
+/// Returns each deletion as activity of the account, because the file's transfer may have left the log long ago.
+pub(crate) fn expire_files(state: &mut State) -> Vec<Activity> {
     let now_ms = state.header.clock_ms;
     let due = state.files.expiries.iter().take_while(|(key, _)| key.0 <= now_ms).take(EXPIRED_MAX);
     let due: Vec<_> = due.map(|(key, row)| (key.clone(), *row)).collect();
@@ -98,7 +97,7 @@ pub(crate) fn expire_files(state: &mut State) -> Result<Outcome, Rejection> {
             });
         }
     }
-    if deletions.is_empty() { Ok(Outcome::Done) } else { tracking::record_activity(state, &deletions, now_ms) }
+    deletions
 }
 
 /// Gives a restored file the expiry that it had at the old site.

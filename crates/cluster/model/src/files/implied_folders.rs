@@ -10,12 +10,12 @@ use icu_normalizer::DecomposingNormalizerBorrowed;
 use super::folder::Entry;
 use super::lock::is_within;
 use super::shared_folder::OwnedPath;
-use super::temporary_names::temporary_names;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
+use crate::parameters::temporary_names;
 use crate::partners::DeclaredFolder;
 use crate::state::State;
-use crate::{NameNotAccepted, NotRouted, gate, legacy};
+use crate::{NameNotAccepted, NotRouted, legacy};
 
 static EMPTY: LazyLock<Entry> = LazyLock::new(|| Entry::Folder(Arc::default()));
 
@@ -100,7 +100,7 @@ fn is_surely_folder(state: &State, account: &AccountName, path: &str) -> bool {
 fn check_not_nested(state: &State, account: &AccountName, path: &FilePath) -> Result<(), Rejection> {
     let folder = path.folders().last().unwrap_or_default();
     let is_nested = folder.rsplit('/').next() == Some(path.file_name())
-        && gate::is_active(state)
+        && legacy::has_gate(state)
         && occupant(state, account, folder).is_none()
         && state.entry(account, folder).is_some()
         && !is_surely_folder(state, account, folder);

@@ -5,12 +5,13 @@
 
 use super::arrival::WayIn;
 use super::entries::{arrive_renamed, replace};
-use super::{FileRecord, Numbering, temporary_names, unused_name};
+use super::{FileRecord, Numbering, unused_name};
 use crate::names::{AccountName, FilePath};
+use crate::parameters::temporary_names;
 use crate::routes::{self, Routing};
 use crate::runs::{self, WorkFile};
 use crate::state::State;
-use crate::{MoveEntry, Replaces, gate};
+use crate::{MoveEntry, Replaces};
 
 pub(super) struct Leftover {
     file: FileRecord,
@@ -21,7 +22,8 @@ impl Leftover {
     /// Only a route with a work area does not need its file under its name.
     pub(super) fn in_way_of(state: &State, rename: &MoveEntry) -> Option<Self> {
         let MoveEntry { account, from, to, replaces, now_ms, .. } = rename;
-        let file = state.file(account, to).filter(|_| *replaces == Replaces::Nothing && gate::is_active(state))?;
+        let file =
+            state.file(account, to).filter(|_| *replaces == Replaces::Nothing && crate::legacy::has_gate(state))?;
         let upload = state.file(account, from).filter(|upload| upload.blob != file.blob)?;
         let is_own = state.owner_of(account, to.as_str()) == *account && !state.contents.is_held(file.blob);
         if !is_own || !temporary_names(state).contain(from.file_name()) {

@@ -9,7 +9,7 @@
 //! | `moved_folders` | folders that are moved or copied to a place which a route serves |
 //! | `moved_transfers` | the paths of transfers after a large folder has moved |
 //! | `arrival`, `arrivals` | the one way in for files, and its record |
-//! | `temporary_names`, `numbering`, `unicode_names` | names during an upload; unused names; equivalent names |
+//! | `numbering`, `unicode_names` | names during an upload; unused names; equivalent names |
 //! | `budget` | limits on an account's share of the state |
 //! | `lock` | WebDAV locks |
 //! | `expiries` | files that are kept for a limited time |
@@ -36,18 +36,18 @@ mod rejection;
 mod shared_folder;
 pub(crate) mod snapshot;
 mod storing;
-mod temporary_names;
 mod tree;
 mod unicode_names;
 
 use std::ops::Deref;
 use std::sync::Arc;
 
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::ids::BlobId;
 use crate::indexed_table::IndexedTable;
 use crate::table::Table;
 
+pub use crate::parameters::{TemporaryNames, temporary_names};
 pub use arrival::{ArrivalNotes, Receiver, WayIn, name_before_numbering};
 pub(crate) use arrival::{Provenance, path_before_numbering};
 pub(crate) use arrivals::{Arrival, arrive};
@@ -82,7 +82,6 @@ pub(crate) use storing::{
     EMPTY_FILE_DELAY_MS, add_contents, check_file, check_target_besides, drop_file, drop_file_at, record_file,
     store_file,
 };
-pub use temporary_names::{TemporaryNames, temporary_names};
 pub use tree::FileTree;
 pub(crate) use tree::FlatRecord;
 pub use unicode_names::spelled;

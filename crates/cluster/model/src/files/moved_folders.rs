@@ -3,11 +3,11 @@
 use super::arrival::WayIn;
 use super::folder::{Entry, Folder, Walk};
 use super::lock::is_within;
+use crate::NotRouted;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
 use crate::routes::{self, Route};
 use crate::state::State;
-use crate::{NotRouted, gate};
 
 /// The files of a moved or copied folder with more entries start no route, and record no receiver.
 const ARRIVING_ENTRIES_MAX: u64 = 1000;
@@ -28,7 +28,7 @@ pub(super) struct Relocation<'a> {
 impl Relocation<'_> {
     /// Accepts any single file, whose route is planned separately.
     pub(super) fn check_folder(&self, state: &State, entry: &Entry, now_ms: u64) -> Result<(), Rejection> {
-        let Some(folder) = entry.folder().filter(|_| gate::is_active(state)) else { return Ok(()) };
+        let Some(folder) = entry.folder().filter(|_| crate::legacy::has_gate(state)) else { return Ok(()) };
         if is_small(folder) {
             return self.check_each_file(state, folder, state.clock_ms().max(now_ms));
         }

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::folder::Entry;
 use super::lock::{Lock, LockToken, is_within};
 use super::{FileRecord, Files, Walk};
-use crate::configuration::Mention;
+use crate::mention::Mention;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
 use crate::partners::Right;
@@ -115,7 +115,7 @@ impl State {
     /// The first file at or below the path that lies in a shared folder and is [withheld](gate::is_withheld_from) from the reader. Walks
     /// the shared parts of a folder.
     pub fn withheld_in_share(&self, reader: &AccountName, path: &str) -> Option<&FileRecord> {
-        if self.partners.groups().is_empty() || !gate::is_active(self) {
+        if self.partners.groups().is_empty() || !crate::legacy::has_gate(self) {
             return None;
         }
         let at = self.place(reader, path);

@@ -12,10 +12,10 @@ use super::file::{FileRecord, Usage};
 use super::folder::{Entry, Extent, Folder, FolderMode, FolderRecord, Walk};
 use super::implied_folders::{implied_entries, implied_entry};
 use super::shared_folder::shared_entries;
-use super::temporary_names::temporary_names;
 use crate::ids::{BlobId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::ordered_map::OrderedMap;
+use crate::parameters::temporary_names;
 use crate::state::State;
 use crate::table::row_digest;
 

@@ -231,7 +231,7 @@ fn stop(state: &mut State, event: &EventRecord, step: u32, ruling: Ruling, reque
         let doubt =
             if state.runs.is_delivery_in_doubt(event) { "; an interrupted delivery may have arrived" } else { "" };
         let rest =
-            if holds::transfers_of_run(state, event).len() > 1 { "; the other files need another run" } else { "" };
+            if transfers::transfers_of_run(state, event).len() > 1 { "; the other files need another run" } else { "" };
         state.header.totals.leases_lost += 1;
         runs::record_spare_reports(state, event);
         end_barred_run(state, event, &format!("{reason}{doubt}{rest}"));
@@ -251,7 +251,8 @@ fn stop(state: &mut State, event: &EventRecord, step: u32, ruling: Ruling, reque
 
 /// Ends a run that may not deliver one of its files. The beginning of an upload that has continued is no failure.
 pub(crate) fn end_barred_run(state: &mut State, event: &EventRecord, failure: &str) {
-    if holds::transfers_of_run(state, event).iter().all(|file| state.gate.is_continued(*file)) && event.file().is_some()
+    if transfers::transfers_of_run(state, event).iter().all(|file| state.gate.is_continued(*file))
+        && event.file().is_some()
     {
         transfers::spread_success(state, event);
         queue::finish_event(state, event.id, EventEnd::Cancelled, None);

@@ -69,7 +69,7 @@ pub(crate) fn adopt_transfer(state: &mut State, file: TransferId) {
     if let Some(upload) = state.transfer(file).filter(|row| row.protocol == crate::Protocol::Link).cloned() {
         super::note_guest_file(state, &upload);
     }
-    let Some(row) = state.transfer(file).filter(|_| super::is_active(state)) else { return };
+    let Some(row) = state.transfer(file).filter(|_| crate::legacy::has_gate(state)) else { return };
     let bar = crate::holds::inferred_bar(state, row);
     let runs = row.event.into_iter().chain(row.open_runs());
     let holders: Vec<_> = runs.filter(|event| state.runs.hold(*event).is_some()).collect();
@@ -91,7 +91,7 @@ pub(crate) fn adopt_transfer(state: &mut State, file: TransferId) {
 /// Records that another site has finished this run, so that its deliveries have no records here.
 pub(crate) fn note_unseen_run(state: &mut State, event: &crate::EventRecord) {
     let delivers = crate::routes::passing_steps(&event.route.steps).next().is_some();
-    for file in crate::holds::transfers_of_run(state, event) {
+    for file in transfers::transfers_of_run(state, event) {
         if delivers && state.gate.is_guarded(file) {
             state.gate.change_standing(file, |row| {
                 row.has_left = true;

@@ -38,7 +38,7 @@ impl RepeatedParts {
 
 /// `duplicates` tells, by position, whether the file repeats another one of the same archive. Returns whether any does.
 pub(crate) fn note_repeated_parts(state: &mut State, files: &[WorkFile], duplicates: &BTreeMap<usize, bool>) -> bool {
-    if !super::is_active(state) || !state.formats().has(Feature::BalancedDays) {
+    if !crate::legacy::has_gate(state) || !state.formats().has(Feature::BalancedDays) {
         return false;
     }
     let mut by_archive: BTreeMap<TransferId, RepeatedParts> = BTreeMap::new();

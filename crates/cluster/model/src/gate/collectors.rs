@@ -63,7 +63,7 @@ pub(super) fn pending_hops(state: &State, event: &EventRecord, period: LostPerio
 fn own_hop(state: &State, event: &EventRecord, period: LostPeriod) -> Option<AccountHop> {
     let may_leave_files = !event.route.has_guard()
         && event.delivery().is_none()
-        && crate::holds::transfers_of_run(state, event).into_iter().any(|file| period.had_file(file));
+        && crate::transfers::transfers_of_run(state, event).into_iter().any(|file| period.had_file(file));
     may_leave_files.then(|| AccountHop { account: Some(event.account.clone()), starts_route: false })
 }
 

@@ -4,16 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::copies::RunEnd;
 use super::coverage::coverage_in_words;
+use super::expiry;
 use super::flights::FlightTerm;
 use super::lost_periods::is_unaccounted;
 use super::objection::Objection;
 use super::passage::Recipient;
 use super::standing::{Bar, OpenHold, is_shared, track};
-use super::{expiry, is_active};
-use crate::holds::{transfers_held_by, transfers_of_run};
+use crate::holds::transfers_held_by;
 use crate::ids::{EventId, TransferId};
+use crate::legacy::has_gate;
 use crate::queue::EventRecord;
 use crate::state::State;
+use crate::transfers::transfers_of_run;
 
 const LINES_MAX: usize = 10;
 
@@ -33,7 +35,7 @@ pub fn has_guarded_file(state: &State, event: &EventRecord) -> bool {
 }
 
 pub(crate) fn note_hold(state: &mut State, event: &EventRecord) {
-    if is_active(state) {
+    if has_gate(state) {
         for file in track(state, event) {
             let hold = OpenHold { event: event.id, objections: BTreeSet::new(), copies: copies_of(state, file, event) };
             state.gate.change_standing(file, |row| row.holds.push(hold));
@@ -341,7 +343,7 @@ pub(crate) fn note_release(state: &mut State, event: &EventRecord, hold: &crate:
 
 /// Ends the hold in the standings of the event's files. `bar` is `None` if only a repetition was rejected.
 pub(crate) fn note_rejection(state: &mut State, event: &EventRecord, bar: Option<Bar>) {
-    if !is_active(state) {
+    if !has_gate(state) {
         return;
     }
     let held = BTreeSet::from_iter(transfers_held_by(state, event));

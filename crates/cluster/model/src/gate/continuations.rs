@@ -1,12 +1,13 @@
 //! Files that arrive in several uploads: by appending, or in blocks. Each upload stores the whole file so far.
 
 use super::objection::Objection;
+use super::replace_file;
 use super::ruling::Judge;
 use super::standing::{Standing, is_shared};
 use super::verdicts::mark_if_awaited;
-use super::{is_active, replace_file};
 use crate::files::{EMPTY_FILE_DELAY_MS, FileRecord};
 use crate::ids::TransferId;
+use crate::legacy::has_gate;
 use crate::routes::{Route, all_routes_of, passing_steps, wait_for_run};
 use crate::state::State;
 use crate::transfers::{self, MarkChange, Undelivered};
@@ -35,13 +36,14 @@ impl GrowingFile<'_> {
 
     fn awaits_run(&self, state: &State) -> bool {
         let FileStored { account, path, .. } = self.upload;
-        !crate::files::temporary_names(state).contain(path.file_name()) && wait_for_run(state, account, path).is_some()
+        !crate::parameters::temporary_names(state).contain(path.file_name())
+            && wait_for_run(state, account, path).is_some()
     }
 
     /// Whether a person decides if the file may be incomplete, or may repeat lines.
     fn needs_certainty(&self, state: &State) -> bool {
         let is_taken = self.route.is_some() || self.awaits_run(state);
-        is_taken && is_active(state) && (state.parameters.asks_when_in_doubt() || self.is_guarded(state))
+        is_taken && has_gate(state) && (state.parameters.asks_when_in_doubt() || self.is_guarded(state))
     }
 
     /// Whether the beginning may be delivered without a record that the gate would find for this file.
@@ -98,7 +100,7 @@ impl GrowingFile<'_> {
 
     /// Records that the file begins with the bytes of an earlier one.
     pub(crate) fn note_beginning(&self, state: &mut State, beginning: &FileRecord) {
-        if beginning.length == 0 || !is_active(state) {
+        if beginning.length == 0 || !has_gate(state) {
             return;
         }
         let FileStored { account, path, blob, .. } = self.upload;

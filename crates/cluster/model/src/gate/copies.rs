@@ -152,7 +152,7 @@ pub(crate) fn proves_absence(state: &State, file: TransferId, destination: &crat
 
 /// Records the arrival of an AS2 message that no step waits for. Unless it `is_uncounted`, an existing record stands for it.
 pub(crate) fn note_late_confirmation(state: &mut State, message: &crate::As2Dispatch, is_uncounted: bool) {
-    if !super::is_active(state) || !state.formats().has(crate::Feature::BalancedDays) {
+    if !crate::legacy::has_gate(state) || !state.formats().has(crate::Feature::BalancedDays) {
         return;
     }
     let recipient = Recipient::Site(message.sealed.partner.as_str().to_owned());
@@ -305,7 +305,7 @@ pub(crate) fn has_delivered_all(state: &State, event: &EventRecord) -> bool {
     let mut ahead = steps.skip(state.runs.open_step(event) as usize);
     state.formats().has(crate::Feature::SafeRecovery)
         && is_last_run(state, event)
-        && crate::holds::transfers_of_run(state, event).iter().all(|file| state.gate.has_records(*file))
+        && crate::transfers::transfers_of_run(state, event).iter().all(|file| state.gate.has_records(*file))
         && ahead.all(|(index, step)| !step.passes_file_on() || is_step_delivered(state, event, index))
 }
 
@@ -324,7 +324,7 @@ pub(crate) fn end_run(state: &mut State, event: &EventRecord, end: EventEnd) {
         return;
     }
     let delivers = is_last_run(state, event);
-    for file in crate::holds::transfers_of_run(state, event) {
+    for file in crate::transfers::transfers_of_run(state, event) {
         if !state.gate.standings.contains(&file) {
             continue;
         }

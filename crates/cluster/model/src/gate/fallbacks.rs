@@ -26,7 +26,7 @@ pub(super) fn is_failure_step(event: &EventRecord, step: u32) -> bool {
 
 /// Whether a failure step records even the files that have failed before their guard. A retry may bring them past it.
 pub(super) fn is_fallback_of_guard(state: &State, event: &EventRecord, step: u32) -> bool {
-    is_failure_step(event, step) && event.route.has_guard() && super::is_active(state)
+    is_failure_step(event, step) && event.route.has_guard() && crate::legacy::has_gate(state)
 }
 
 /// The deliveries of a file that have happened or begun.

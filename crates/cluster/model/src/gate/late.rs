@@ -264,7 +264,7 @@ impl LateFacts {
         let due = old.gate.flights_of(event).filter(|(_, flight)| flight.stage == FlightStage::Due);
         rows.extend(due.filter_map(|(key, flight)| Some((*key, flight.only_upload()?))));
         let has_flights = !rows.is_empty() || new.gate.flights_of(event).next().is_some();
-        (has_flights && super::is_active(old)).then_some(Self::Flights(LateFlights { event, rows, provisional }))
+        (has_flights && crate::legacy::has_gate(old)).then_some(Self::Flights(LateFlights { event, rows, provisional }))
     }
 
     /// The paths at sites that the old site has written later than the new one.

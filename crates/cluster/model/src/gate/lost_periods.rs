@@ -24,8 +24,8 @@ pub(crate) fn may_doubt_run(state: &State, event: &EventRecord) -> bool {
     let steps = event.route.steps.iter().take_while(|step| **step != Step::OnFailure);
     let mut ahead = steps.skip(event.next_step as usize).filter(|step| step.passes_file_on());
     let asks = |step: &Step| event.route.has_guard() || !has_key(step);
-    super::is_active(state)
-        && ahead.any(|step| !recovery::is_unsafe_to_repeat(step) && asks(step))
+    crate::legacy::has_gate(state)
+        && ahead.any(|step| !crate::routes::is_unsafe_to_repeat(step) && asks(step))
         && state.runs.hold(event.id).is_none()
         && recovery::lost_period(state).is_some_and(|period| {
             let lacks_memory = event.route.has_guard() && recovery::lost_memory(state).is_some();
@@ -55,7 +55,7 @@ pub(crate) fn note_late_twin(state: &mut State, file: &crate::FileRecord, late: 
 pub(crate) fn note_run_by_name(state: &mut State, file: TransferId, blob: BlobId) {
     let is_in_doubt = recovery::lost_period(state).is_some_and(|period| period.may_hide_run_of(state, file));
     if is_in_doubt
-        && super::is_active(state)
+        && crate::legacy::has_gate(state)
         && state.formats().has(crate::Feature::SafeRecovery)
         && !super::standing::is_shared(file)
         && !state.gate.is_guarded(file)
@@ -115,7 +115,7 @@ impl Passage<'_> {
         if file != TransferId(0) {
             return period.had_file(file);
         }
-        let state_ms = period.left_ms.max(recovery::last_doubted_state_ms(self.state));
+        let state_ms = period.left_ms.max(crate::parameters::last_doubted_state_ms(self.state));
         let is_old = |row: &crate::FileRecord| row.arrived_ms <= state_ms;
         let own = &self.files[position as usize];
         let originals = self.state.runs.originals(self.run);
@@ -154,7 +154,7 @@ impl Judge<'_> {
             if !is_awaited {
                 continue;
             }
-            let Some(earlier) = crate::holds::transfers_of_run(state, other).first().copied() else { continue };
+            let Some(earlier) = crate::transfers::transfers_of_run(state, other).first().copied() else { continue };
             if matches!(other.state, EventState::Ready { .. } | EventState::Leased(_)) {
                 self.wait_for(other.id, "to reach its guard");
             } else {
@@ -167,7 +167,7 @@ impl Judge<'_> {
         let Passage { state, run, step, .. } = *self.passage;
         let had_run = period.had_event(run.id);
         // An operator has been asked whether this step has happened.
-        if had_run && recovery::is_unsafe_to_repeat(step) {
+        if had_run && crate::routes::is_unsafe_to_repeat(step) {
             return;
         }
 

@@ -54,11 +54,9 @@ mod standing;
 mod uploads;
 mod verdicts;
 
-use crate::apply::Correction;
-use crate::formats::Feature;
+use crate::correction::Correction;
 use crate::ids::{Sha256, TransferId};
 use crate::indexed_table::IndexedTable;
-use crate::state::State;
 use crate::table::Table;
 
 pub(crate) use admission::{DeliveryPermit, admit_call, admit_change, admit_publication, end_barred_run};
@@ -113,8 +111,6 @@ pub(crate) struct Gate {
     adoption: Table<(), adoption::Adoption>,
     /// The standing at which expiry continues, unless that is the first.
     next_to_examine: Table<(), TransferId>,
-    /// Set in the private state of a route's test, which delivers nothing. Not stored.
-    pub(crate) is_bypassed: bool,
 }
 
 impl Gate {
@@ -188,11 +184,6 @@ impl Gate {
             row.received_ms.iter_mut().chain(&mut row.next_block_due_ms).for_each(|at_ms| by.redate(at_ms));
         });
     }
-}
-
-/// Whether the cluster has finished its upgrade to a release with the gate.
-pub(crate) fn is_active(state: &State) -> bool {
-    !state.gate.is_bypassed && state.formats().has(Feature::DeliveryGate)
 }
 
 fn digest_of(text: &str) -> Sha256 {

@@ -3,10 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::passage::{Passage, Recipient};
-use crate::guards::in_utc;
 use crate::holds::Hold;
 use crate::ids::{EventId, TransferId};
 use crate::names::AccountName;
+use crate::text::in_utc;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]

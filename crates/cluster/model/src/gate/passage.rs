@@ -103,7 +103,7 @@ impl<'a> Passage<'a> {
             Some(files) => Cow::Borrowed(files.as_slice()),
             None => Cow::Owned(state.runs.work_files(event)),
         };
-        if files.is_empty() || !super::is_active(state) || step.has_several_destinations() {
+        if files.is_empty() || !crate::legacy::has_gate(state) || step.has_several_destinations() {
             return None;
         }
         let terms = match step {

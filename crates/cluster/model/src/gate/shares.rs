@@ -20,7 +20,7 @@ pub(super) fn can_share(state: &State, account: &AccountName) -> bool {
 /// A twin or a beginning of the event's upload that another account may have downloaded.
 pub(crate) fn collectable_twin(state: &State, event: &EventRecord) -> Option<TransferId> {
     let gate = &state.gate;
-    let file = event.file().filter(|_| super::is_active(state))?.transfer;
+    let file = event.file().filter(|_| crate::legacy::has_gate(state))?.transfer;
     let standing = gate.standings.get(&file)?;
     // The early blocks of an upload were withheld, because their guard was still ahead.
     let was_readable = |other: &TransferId| {

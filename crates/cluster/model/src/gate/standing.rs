@@ -284,7 +284,7 @@ fn contents_by_file<'a>(files: impl IntoIterator<Item = &'a WorkFile>) -> BTreeM
 
 /// Gives each file of a run a row, and returns the files.
 pub(super) fn track(state: &mut State, event: &EventRecord) -> Vec<TransferId> {
-    let files = crate::holds::transfers_of_run(state, event);
+    let files = crate::transfers::transfers_of_run(state, event);
     let added = files.iter().filter(|file| !state.gate.standings.contains(file)).count();
     super::expire(state, EXAMINED_PER_ROW * added);
 

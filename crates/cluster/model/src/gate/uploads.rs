@@ -14,7 +14,7 @@ pub fn must_record_upload(state: &State, event: &EventRecord, position: u32) -> 
     let is_guarded = |file: crate::TransferId| {
         transfers::carried_by(state, event.id, file).iter().any(|one| state.gate.is_guarded(*one))
     };
-    super::is_active(state)
+    crate::legacy::has_gate(state)
         && state.formats().has(Feature::BalancedDays)
         && transfers::transfer_at(state, event, position)
             .is_some_and(|file| state.parameters.asks_when_in_doubt() || is_guarded(file))

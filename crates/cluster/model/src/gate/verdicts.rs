@@ -3,17 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::lost_periods::is_unaccounted;
+use super::short_digest_of;
 use super::standing::{Bar, is_shared, track};
-use super::{is_active, short_digest_of};
 use crate::files::{FileRecord, Folder, Walk};
 use crate::ids::TransferId;
+use crate::legacy::has_gate;
 use crate::names::{AccountName, FilePath, LaneName};
 use crate::outcome::Rejection;
 use crate::queue::{EventKind, EventRecord};
 use crate::routes::{ActionKind, Route, Step, all_routes_of, passing_steps};
 use crate::state::State;
 use crate::transfers::Undelivered;
-use crate::{Feature, FolderNotEmpty, Transfer, holds, runs, transfers};
+use crate::{Feature, FolderNotEmpty, Transfer, runs, transfers};
 
 /// A digest of a route's checks and of their conditions; `None` if it has no checks.
 pub(crate) fn checks_of(route: &Route) -> Option<u64> {
@@ -33,11 +34,11 @@ pub(super) fn makes_checks(run: &EventRecord, file: TransferId, checks: u64) -> 
 pub(crate) fn note_checks(state: &mut State, event: &EventRecord, reached: u32) {
     let Some(last) = event.route.steps.iter().rposition(Step::is_check) else { return };
     let has_no_files = state.runs.files().get(&event.id).is_some_and(Vec::is_empty);
-    if has_no_files || event.delivery().is_some() || !is_active(state) {
+    if has_no_files || event.delivery().is_some() || !has_gate(state) {
         return;
     }
     if reached as usize > last {
-        for file in holds::transfers_of_run(state, event) {
+        for file in transfers::transfers_of_run(state, event) {
             if let Some(Bar::Unchecked { checks }) = state.gate.standings.get(&file).and_then(|row| row.bar)
                 && makes_checks(event, file, checks)
             {
@@ -66,7 +67,7 @@ pub(crate) fn note_guard(
     twins: &BTreeSet<(TransferId, TransferId)>,
     kept_until_ms: u64,
 ) {
-    if !is_active(state) {
+    if !has_gate(state) {
         return;
     }
     track(state, event);
@@ -93,7 +94,7 @@ pub(crate) fn note_guard(
 
 /// Records whether a route has asked for a guest's file.
 pub(crate) fn note_guest_file(state: &mut State, upload: &Transfer) {
-    if crate::links::is_unasked(state, upload) && is_active(state) {
+    if crate::links::is_unasked(state, upload) && has_gate(state) {
         state.gate.change_standing(upload.id, |row| {
             row.is_unasked = true;
             row.add_contents([upload.blob]);
@@ -103,7 +104,7 @@ pub(crate) fn note_guest_file(state: &mut State, upload: &Transfer) {
 
 /// Lifts the bar of a file, as far as the checks of its new run allow.
 pub(crate) fn note_resubmission(state: &mut State, file: TransferId, route: &Route) {
-    let Some(upload) = state.transfer(file).filter(|_| is_active(state)).cloned() else { return };
+    let Some(upload) = state.transfer(file).filter(|_| has_gate(state)).cloned() else { return };
     if route.steps.iter().any(|step| matches!(step, Step::Action { kind: ActionKind::Publish, .. })) {
         state.gate.change_standing(file, |row| {
             row.received_ms = Some(upload.stored_ms);
@@ -147,7 +148,7 @@ pub(crate) fn withdraw_file(state: &mut State, account: &AccountName, path: &Fil
     let is_kept = |name: &FilePath| name != path && runs::is_in_folder(state, account, name, file.blob);
     let is_spare =
         state.queue.events_of_contents(file.blob).filter_map(EventRecord::file).any(|own| is_kept(&own.path));
-    if !is_spare && !crate::files::temporary_names(state).contain(path.file_name()) {
+    if !is_spare && !crate::parameters::temporary_names(state).contain(path.file_name()) {
         note_lost_name(state, account, path, file);
         withdraw(state, account, file);
     }
@@ -192,7 +193,7 @@ pub(super) fn mark_if_awaited(
     };
     let mut awaited: BTreeMap<_, _> =
         files.iter().filter(is_awaited).map(|(_, file)| (file.blob, file.transfer)).collect();
-    if awaited.is_empty() || !is_active(state) {
+    if awaited.is_empty() || !has_gate(state) {
         return;
     }
     for blob in runs::contents_selected_by_others(state, account) {
@@ -219,7 +220,7 @@ fn withdraw(state: &mut State, account: &AccountName, file: &FileRecord) {
     let is_open = standing.is_some_and(|row| !row.is_processed || !row.consents.is_empty())
         || is_stopped_before_guard(state, account, file);
     let will_be_guarded = |event: &EventRecord| event.account == *account && event.route.has_guard();
-    if (is_open || state.queue.events_of_contents(file.blob).any(will_be_guarded)) && is_active(state) {
+    if (is_open || state.queue.events_of_contents(file.blob).any(will_be_guarded)) && has_gate(state) {
         state.gate.change_standing(file.identity(), |row| {
             row.is_withdrawn = true;
             row.add_contents([file.blob]);
@@ -234,7 +235,7 @@ pub(crate) fn withdraw_folder(
     path: &FilePath,
     folder: &Folder,
 ) -> Result<(), Rejection> {
-    if !is_active(state) {
+    if !has_gate(state) {
         return Ok(());
     }
     if folder.usage().files + folder.usage().folders <= state.limits.run_files as u64 {
@@ -273,7 +274,7 @@ pub(crate) fn is_withheld(state: &State, file: TransferId, route: Option<&Route>
 
 /// Whether only its sender may read a file in a shared folder: the file is held or barred, or its run has checks ahead.
 pub fn is_withheld_from(state: &State, reader: &AccountName, file: &FileRecord) -> bool {
-    if is_shared(file.identity()) || !is_active(state) {
+    if is_shared(file.identity()) || !has_gate(state) {
         return false;
     }
     let standing = state.gate.standings.get(&file.identity());

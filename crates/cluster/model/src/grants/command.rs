@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{GrantId, GrantMailNote, GuestAction, guests, invitations, lifecycle, mail};
+use super::{GrantMailNote, GuestAction, guests, invitations, lifecycle, mail};
+use crate::ids::GrantId;
 use crate::{AccountName, Outcome, Rejection, State};
 
 /// A command that concerns grants or the cluster's own mail.

@@ -10,8 +10,9 @@ use super::grant::GrantEnd;
 use super::mail::{MailTopic, check_mail, mail_server, queue_mail};
 use super::mail_limits::MailLimit;
 use super::owned_credentials::{OwnedCredential, OwnedKind, held_by, kept_credentials, links_of, recovery_codes};
-use crate::audit::{self, Author};
-use crate::reviews::LoginName;
+use crate::audit;
+use crate::author::Author;
+use crate::names::LoginName;
 use crate::{
     AccountName, AdministratorCommand, Command, FactorProof, Feature, PartnerCommand, Password, Rejection, State,
     parameter_names,

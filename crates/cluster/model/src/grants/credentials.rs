@@ -3,9 +3,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::grant::{Grant, GrantId};
+use super::grant::Grant;
 use super::mail::{MailTopic, check_mail, queue_mail};
-use crate::audit::{self, Origin};
+use crate::author::Origin;
+use crate::ids::GrantId;
 use crate::{
     AccountName, ChangeKind, ChangeSshAccess, Command, GrantClosed, Integration, IntegrationName, LoginSessionId,
     Password, PutAccount, PutIntegration, Rejection, SshAccessChange, SshKey, State, StoredSetting,
@@ -62,7 +63,7 @@ pub(super) fn give(
     let origin = Origin { who: format!("partner {login}"), remote: remote.to_owned() };
     let means = format!("{} {id}", grant.purpose.name());
     for command in &commands {
-        audit::carried_out(&mut next, (&origin, means.as_str()), command, now_ms)?;
+        crate::apply::carried_out(&mut next, (&origin, means.as_str()), command, now_ms)?;
     }
     if is_first_use && !matches!(credential, GivenCredential::PgpKey { .. }) {
         grant.uses = 1;

@@ -1,26 +1,14 @@
 //! A grant, and the states that it passes through.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
 use super::guests::{GuestSession, MailedCode};
 use super::invitations::Invitation;
 use super::purpose::GrantPurpose;
-use crate::apply::Correction;
+use crate::correction::Correction;
+use crate::ids::GrantId;
 use crate::named::is_default;
 use crate::{AccountName, EventId, EventState, Sha256, State};
-
-/// Identifies a grant, and is no secret. Numbers are never used again, even after a restore.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct GrantId(pub u64);
-
-impl fmt::Display for GrantId {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(formatter)
-    }
-}
 
 /// The permission that a mailed link gives to its recipient.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

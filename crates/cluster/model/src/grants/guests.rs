@@ -3,11 +3,12 @@
 use serde::{Deserialize, Serialize};
 
 use super::credentials::{GivenCredential, give};
-use super::grant::{Grant, GrantId};
+use super::grant::Grant;
 use super::invitations::{TestFile, drop_test_file, record_test_file};
 use super::lifecycle::check_available;
 use super::mail::{MailTopic, check_mail, queue_mail};
 use super::mail_limits::MailLimit;
+use crate::ids::GrantId;
 use crate::{CodeExpired, FilePath, GrantClosed, LoginSessionId, Outcome, Protocol, Rejection, Sha256, State};
 
 const CODE_LIFETIME_MS: u64 = 600_000;

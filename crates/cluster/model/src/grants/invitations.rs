@@ -4,10 +4,11 @@ use std::hash::{Hash, Hasher};
 
 use serde::{Deserialize, Serialize};
 
-use super::grant::{Grant, GrantEnd, GrantId};
+use super::grant::{Grant, GrantEnd};
 use super::lifecycle::forget;
 use super::mail_limits::MailLimit;
 use super::{GrantPurpose, add, check_available, check_new, end};
+use crate::ids::GrantId;
 use crate::named::is_default;
 use crate::{
     AccountName, BlobId, CannotInvite, FilePath, GrantClosed, IntegrationName, Outcome, Protocol, Rejection, State,
@@ -165,11 +166,6 @@ pub(crate) fn review_logins(state: &mut State, account: &AccountName, new_passwo
     gone.into_iter().for_each(|id| forget(state, id));
     super::makers::review_delegates_of(state, account);
     stale.into_iter().for_each(|id| end(state, id, GrantEnd::Cancelled));
-}
-
-/// The address of a login that is about to change, for [`cancel_links_to_former`].
-pub(crate) fn address_of(state: &State, login: &AccountName) -> Option<String> {
-    state.login(login)?.mail().map(str::to_owned)
 }
 
 /// A route may have mailed links to a contact who has now left. They end unless another login of the account still has the address.

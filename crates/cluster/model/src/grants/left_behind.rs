@@ -6,9 +6,10 @@ use serde::{Deserialize, Serialize};
 
 use super::makers::{administers, leaver_behind_address, role_covers};
 use super::owned_credentials::{OwnedCredential, OwnedKind, names_in_words};
-use crate::approvals::{LOCAL_CREATOR, administrator_named};
+use crate::administrators::administrator_named;
+use crate::author::LOCAL_CREATOR;
+use crate::names::LoginName;
 use crate::parameter_names::{KEEP_LEAVER_CREDENTIALS, REFUSE_LEAVER_CREDENTIALS};
-use crate::reviews::LoginName;
 use crate::{AccountName, ApiToken, Feature, Sha256, State, Step};
 
 /// The person who has set a credential.
@@ -217,7 +218,7 @@ pub fn credentials_left_by(state: &State, maker: &str) -> Vec<String> {
 /// The addresses and placeholders to which routes mail links. Contacts are left out, because their makers are known.
 fn link_recipients(state: &State) -> BTreeSet<String> {
     let mut recipients = BTreeSet::new();
-    let steps = crate::configuration::routes_in_use(state).flat_map(|(.., route)| &route.steps);
+    let steps = crate::routes::routes_in_use(state).flat_map(|(.., route)| &route.steps);
     for step in steps.filter(|step| step.kind() == "share") {
         let Step::Action { settings, .. } = step else { continue };
         let settings: serde_json::Value = serde_json::from_str(settings).unwrap_or_default();

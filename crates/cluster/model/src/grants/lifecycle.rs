@@ -1,9 +1,10 @@
 //! Making, ending and forgetting grants.
 
-use super::grant::{Grant, GrantEnd, GrantId};
+use super::grant::{Grant, GrantEnd};
 use super::mail::{MailTopic, check_mail, mail_server, public_url, queue_mail};
 use super::mail_limits::MailLimit;
 use super::purpose::let_go;
+use crate::ids::GrantId;
 use crate::{
     AccountName, GrantsUnavailable, NoSuchAccount, NoSuchGrant, Outcome, Rejection, State, TooManyGrants,
     parameter_names,

@@ -2,15 +2,16 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::grant::{GrantId, GrantStatus};
+use super::grant::GrantStatus;
 use super::mail_limits::MailLimit;
+use crate::ids::GrantId;
 use crate::queue::{self, MailKind};
 use crate::{
     AccountName, AccountNamed, ActionKind, EventId, GrantClosed, GrantsUnavailable, Integration, IntegrationName,
     LaneName, NodeId, NotMailAddress, Outcome, Rejection, Route, Sha256, State, Step, legacy, parameter_names,
 };
 
-const MAIL: MailKind = MailKind { kind: "file.mail", lane: "product-mail" };
+const MAIL: MailKind = MailKind { kind: "file.mail", lane: "product-mail", is_alarm: false };
 /// The events have this name in place of an account, so that no partner or delegate can read them.
 const SENDER: &str = "flotilla-mail";
 const ADDRESS_BYTES_MAX: usize = 254;

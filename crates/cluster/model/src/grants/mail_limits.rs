@@ -4,7 +4,7 @@ use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
 use super::Grants;
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::ordered_map::OrderedSet;
 use crate::table::Table;
 use crate::{AccountName, Rejection, Sha256, State, TooManyMails, parameter_names};

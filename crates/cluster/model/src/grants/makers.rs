@@ -1,7 +1,9 @@
 //! Ends the grants of administrators and delegates who could no longer make them.
 
-use super::{Grant, GrantEnd, GrantId, GrantPurpose, end};
-use crate::approvals::{LOCAL_CREATOR, administrator_named};
+use super::{Grant, GrantEnd, GrantPurpose, end};
+use crate::administrators::administrator_named;
+use crate::author::LOCAL_CREATOR;
+use crate::ids::GrantId;
 use crate::links::{LinkMaker, LinkRefusal};
 use crate::{AccountName, Administrator, AdministratorRole, Feature, State};
 

@@ -37,19 +37,20 @@ mod suspension;
 
 use std::ops::Deref;
 
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::names::AccountName;
 use crate::ordered_map::{OrderedMap, OrderedSet};
 use crate::table::Table;
 
+pub use crate::ids::GrantId;
 pub use command::GrantCommand;
 pub(crate) use credential_changes::follow_credential_changes;
 pub use credential_changes::{CredentialNotice, administrator_address};
 pub use credentials::{GivenCredential, is_given_pgp_key};
-pub use grant::{Grant, GrantEnd, GrantId, GrantStatus};
+pub use grant::{Grant, GrantEnd, GrantStatus};
 pub use guests::{GuestAction, guest_grant};
 pub use invitations::{Invitation, TestFile, may_reset, offers_reset};
-pub(crate) use invitations::{address_of, cancel_links_to_former, note_test_file, review_logins};
+pub(crate) use invitations::{cancel_links_to_former, note_test_file, review_logins};
 pub use left_behind::{
     CredentialMaker, LeftCredential, credentials_left_by, dormant_makers, is_certificate_of_leaver, is_token_of_leaver,
     left_by, left_with, remedies_after, unmatched_kept_entries,

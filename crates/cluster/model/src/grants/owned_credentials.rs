@@ -4,9 +4,10 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::grant::{Grant, GrantId, GrantStatus};
+use super::grant::{Grant, GrantStatus};
+use crate::ids::GrantId;
 use crate::links::LinkMaker;
-use crate::reviews::LoginName;
+use crate::names::LoginName;
 use crate::{AccountName, Sha256, SshKey, State};
 
 const LABEL_CHARACTERS_MAX: usize = 40;

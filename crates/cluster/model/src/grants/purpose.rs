@@ -2,8 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::grant::{Grant, GrantId};
+use super::grant::Grant;
 use super::invitations::{Invitation, drop_test_file, may_reset};
+use crate::ids::GrantId;
 use crate::{AccountName, State};
 
 const HOUR_MS: u64 = 3_600_000;

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::GrantId;
 use crate::AccountName;
+use crate::ids::GrantId;
 
 /// A rejection that concerns grants or the cluster's own mail.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]

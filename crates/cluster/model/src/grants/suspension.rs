@@ -2,8 +2,9 @@
 //! renews or revokes the link.
 
 use super::Grants;
-use super::grant::{Grant, GrantEnd, GrantId};
+use super::grant::{Grant, GrantEnd};
 use super::lifecycle::{add, check_new, end};
+use crate::ids::GrantId;
 use crate::links::{self, Link, LinkMaker, LinkRefusal, LinkedFile};
 use crate::transfers::{self, MarkChange, Undelivered};
 use crate::{

@@ -10,8 +10,7 @@ use super::decision::Judgement;
 use super::duplicates::comparable;
 use super::remembered::{Fingerprint, Likeness};
 use super::{GuardCheck, GuardMemory};
-use crate::apply::Correction;
-use crate::gate;
+use crate::correction::Correction;
 use crate::ids::{EventId, TransferId};
 use crate::indexed_table::IndexedRow;
 use crate::queue::{EventRecord, FileSubject};
@@ -122,7 +121,7 @@ pub fn beginnings_to_hash(
     check: &GuardCheck,
     files: &[WorkFile],
 ) -> Vec<(u32, u64)> {
-    if !check.compares_contents || !gate::is_active(state) {
+    if !check.compares_contents || !crate::legacy::has_gate(state) {
         return Vec::new();
     }
     let memory = check.memory_of(&event.account);
@@ -140,7 +139,7 @@ pub fn beginnings_to_hash(
 
 /// An earlier event that is taking a shorter upload of the same name to its guard. The memory lacks that length until then.
 pub fn unjudged_beginning(state: &State, event: &EventRecord, check: &GuardCheck) -> Option<EventId> {
-    let own = event.file().filter(|_| check.compares_contents && gate::is_active(state))?;
+    let own = event.file().filter(|_| check.compares_contents && crate::legacy::has_gate(state))?;
     let name = comparable(own.path.file_name());
     let is_beginning = |other: &EventRecord| {
         other.account == event.account

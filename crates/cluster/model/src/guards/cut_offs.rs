@@ -1,10 +1,10 @@
 //! The check of a cut-off while the cluster has the formats of release 0.10. Afterwards, the [gate](crate::gate) makes it.
 
-use super::in_utc;
 use crate::holds::{self, HoldRequest};
 use crate::queue::EventRecord;
 use crate::routes::Step;
 use crate::state::State;
+use crate::text::in_utc;
 
 /// The cut-off of an earlier guard that this step would miss, if the step has files to deliver.
 ///
@@ -18,7 +18,7 @@ pub(crate) fn missed_cut_off(state: &State, event: &EventRecord, step: u32, now_
     let is_open = known.delivered().count() < runs.work_files(event).len() && known.in_doubt().next().is_none();
     // The events of several destinations check the time themselves.
     let is_own = !runs.has_started_deliveries(event.id, step) && runs.run_failure(event.id).is_none();
-    (delivers && is_open && is_own && !crate::gate::is_active(state)).then_some(missed_ms)
+    (delivers && is_open && is_own && !crate::legacy::has_gate(state)).then_some(missed_ms)
 }
 
 /// Holds the run before this step. After a release, the missed cut-offs no longer apply.

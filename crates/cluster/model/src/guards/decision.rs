@@ -6,14 +6,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::beginnings::note_lengths;
 use super::remembered::{Fingerprint, Likeness, RememberedFile};
 use super::sequence::{Order, Sequence};
-use super::{GuardBudget, GuardCheck, GuardMemory, GuardSeries, GuardedFile, SeriesKey, in_utc};
+use super::{GuardBudget, GuardCheck, GuardMemory, GuardSeries, GuardedFile, SeriesKey};
+use crate::gate;
 use crate::holds::{self, HoldRequest};
 use crate::ids::TransferId;
 use crate::outcome::Rejection;
 use crate::queue::EventRecord;
 use crate::runs::WorkFile;
 use crate::state::State;
-use crate::{gate, recovery};
+use crate::text::in_utc;
 
 /// The reasons beyond this length are counted instead of listed.
 const REASONS_BYTES_MAX: usize = 1900;
@@ -210,7 +211,7 @@ impl<'a> Judgement<'a> {
         let added = files.len() + series.iter().filter(|(key, _)| !state.guards.series.contains(key)).count();
         let budget = GuardBudget::of(&state.parameters);
         if let Some(parameter) = state.guards.exceeded_limit(budget, &event.account, added as u64) {
-            if gate::is_active(state) {
+            if crate::legacy::has_gate(state) {
                 let reason =
                     format!("the memory of guards is full: raise {parameter}, and release the file to have it checked");
                 return Verdict { reasons: vec![reason], is_postponed: true, ..Verdict::default() };
@@ -277,14 +278,14 @@ pub(crate) fn decide(state: &mut State, event: &EventRecord, step: u32, check: &
         row.touch(now_ms, period_ms);
         state.guards.put_series(key, row);
     }
-    if check.files.iter().any(|file| file.number.is_some()) && gate::is_active(state) {
+    if check.files.iter().any(|file| file.number.is_some()) && crate::legacy::has_gate(state) {
         super::successor::wake_successor(state, event, step);
     }
     if let Some(at_ms) = check.cut_off_ms {
         state.runs.change_notes(event.id, |notes| notes.additions.change(|added| added.cut_offs_ms.push(at_ms)));
     }
     let kept_until_ms = if verdict.files.is_empty() { 0 } else { now_ms.saturating_add(period_ms) };
-    if check.compares_contents && !verdict.files.is_empty() && gate::is_active(state) {
+    if check.compares_contents && !verdict.files.is_empty() && crate::legacy::has_gate(state) {
         note_lengths(state, check.memory_of(&event.account), files.iter().map(|one| &one.file), kept_until_ms);
         super::prefixes::note_prefixes(state, event, check, &files);
     }
@@ -347,7 +348,8 @@ pub fn blind_spots(state: &State, event: &EventRecord, check: &GuardCheck) -> Ve
             .push(format!("the size was not checked, because fewer than {} files have passed", GuardSeries::SIZES_MIN));
     }
     let is_recent = |(_, until_ms): &(u64, u64)| until_ms.saturating_add(check.period_ms) > state.clock_ms();
-    let lost = recovery::lost_periods(state).into_iter().filter(|period| check.compares_files() && is_recent(period));
+    let lost =
+        crate::parameters::lost_periods(state).into_iter().filter(|period| check.compares_files() && is_recent(period));
     spots.extend(lost.map(|(from_ms, until_ms)| {
         format!("after a restore, the memory may lack the files from {} to {}", in_utc(from_ms), in_utc(until_ms))
     }));

@@ -1,10 +1,10 @@
 //! Holds the files whose twins may have expired while the cluster's time was ahead. The doubt ends when they would have expired anyway.
 
 use super::decision::Judgement;
-use super::in_utc;
 use crate::parameter_names::GUARDS_EARLY_EXPIRY;
+use crate::parameters;
 use crate::state::State;
-use crate::{parameters, recovery};
+use crate::text::in_utc;
 
 /// The latest time by which the guards have forgotten files, and the time of its correction.
 fn wrong_and_true_ms(state: &State) -> Option<(u64, u64)> {
@@ -14,7 +14,7 @@ fn wrong_and_true_ms(state: &State) -> Option<(u64, u64)> {
 
 /// Call this after the time was set back from `from_ms`.
 pub(crate) fn note_early_expiry(state: &mut State, from_ms: u64) {
-    if state.formats().has(crate::Feature::BalancedDays) && recovery::guarded_routes(state) > 0 {
+    if state.formats().has(crate::Feature::BalancedDays) && crate::routes::guarded_routes(state) > 0 {
         let wrong_ms = wrong_and_true_ms(state).map_or(from_ms, |(earlier_ms, _)| earlier_ms.max(from_ms));
         let now_ms = state.clock_ms();
         parameters::set_without_history(state, GUARDS_EARLY_EXPIRY, wrong_ms.to_string(), "cluster", now_ms);

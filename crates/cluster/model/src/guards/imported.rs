@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use super::decision::Judgement;
 use super::privacy::{ERASED, OF_REMOVED_ACCOUNT, predecessor_until_ms};
 use super::remembered::{Fingerprint, Likeness};
-use super::{GuardCheck, GuardMemory, Guards, in_utc};
-use crate::apply::Correction;
+use super::{GuardCheck, GuardMemory, Guards};
+use crate::correction::Correction;
 use crate::files::{FileRecord, Walk};
 use crate::ids::{Sha256, TransferId};
 use crate::indexed_table::IndexedRow;
@@ -15,6 +15,7 @@ use crate::names::AccountName;
 use crate::queue::EventRecord;
 use crate::routes::{ActionKind, Step, all_routes_of};
 use crate::state::State;
+use crate::text::in_utc;
 
 /// The period of a later guard is unknown. This one covers a yearly file.
 const KEPT_MS: u64 = 400 * 86_400_000;

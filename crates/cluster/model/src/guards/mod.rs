@@ -45,7 +45,7 @@ pub(crate) mod snapshot;
 mod successor;
 mod unjudged;
 
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::indexed_table::IndexedTable;
 use crate::names::AccountName;
 use crate::ordered_map::{OrderedMap, OrderedSet};
@@ -119,10 +119,4 @@ impl Guards {
         self.prefixes.change_all(|row| row.redate(by));
         self.imported.change_all(|row| row.redate(by));
     }
-}
-
-/// A time for the reason of a hold.
-pub(crate) fn in_utc(at_ms: u64) -> String {
-    let at = i64::try_from(at_ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
-    at.unwrap_or(jiff::Timestamp::MAX).strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
 }

@@ -10,8 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::decision::Judgement;
 use super::first_lines::LINE_HASHES_MAX;
 use super::{GuardCheck, GuardMemory, Guards};
-use crate::apply::Correction;
-use crate::gate;
+use crate::correction::Correction;
 use crate::ids::TransferId;
 use crate::indexed_table::IndexedRow;
 use crate::queue::EventRecord;
@@ -180,7 +179,7 @@ pub(super) fn prefix_lengths(file_bytes: u64) -> Vec<u64> {
 
 /// A match is no proof, so clusters that deliver when in doubt do not look for one.
 pub(super) fn compares_prefixes(state: &State, check: &GuardCheck) -> bool {
-    check.compares_contents && gate::is_active(state) && state.parameters.asks_when_in_doubt()
+    check.compares_contents && crate::legacy::has_gate(state) && state.parameters.asks_when_in_doubt()
 }
 
 /// The positions of the files to hash, each with ascending lengths. See [`GuardCheck::prefixes`].

@@ -2,10 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{GuardMemory, Guards, in_utc};
+use super::{GuardMemory, Guards};
 use crate::ids::{EventId, TransferId};
 use crate::names::AccountName;
 use crate::state::State;
+use crate::text::in_utc;
 
 /// The rows that can expire in one millisecond are numbered with this many bits. The rest of a slot lasts until the year 2527.
 const SLOT_BITS: u32 = 20;
@@ -108,7 +109,7 @@ impl RememberedFile {
         let owner = if self.account == *account { String::new() } else { format!(" of {}", self.account) };
         let verdict = if self.was_held { "held" } else { "passed" };
         let (_, fate) = self.fate(state);
-        let file = if crate::gate::is_active(state) {
+        let file = if crate::legacy::has_gate(state) {
             self.transfer.in_words()
         } else {
             format!("transfer {}", self.transfer)

@@ -10,9 +10,9 @@ use crate::files::{self, Receiver};
 use crate::ids::{EventId, NodeId, TransferId, WorkerId};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
-use crate::queue::StepReport;
 use crate::runs::FileFault;
 use crate::state::State;
+use crate::step_report::StepReport;
 use crate::tracking::{self, TransferChange};
 use crate::transfers::{self, KnownName, MarkChange, NameBound, OwnRunChange, Transfer, TransferNote, TransferState};
 
@@ -130,7 +130,7 @@ impl HistoryTables {
 /// Changes a transfer, wherever its row is.
 pub(crate) fn amend(state: &mut State, id: TransferId, amendment: Amendment) {
     // Without a history, nothing would bring the change to a row that is kept apart.
-    if !state.history.is_begun() && crate::gate::is_active(state) {
+    if !state.history.is_begun() && crate::legacy::has_gate(state) {
         transfers::return_to_log(state, id);
     }
     if state.transfers.contains(&id) { amendment.apply(state, id) } else { amend_later(state, id, || amendment) }

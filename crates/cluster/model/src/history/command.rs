@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::{SegmentChange, SegmentFinding, amendments, erasure, recording, retention};
-use crate::audit::shortened;
+use crate::text::shortened;
 use crate::{AccountName, BlobId, Outcome, Rejection, State, Transfer, TransferId};
 
 /// A command that concerns the history.

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
 
 use super::{HistoryTables, Record, Stream};
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::formats::Feature;
 use crate::names::AccountName;
 use crate::state::State;

@@ -32,7 +32,7 @@ mod unwritten;
 
 use serde::{Deserialize, Serialize};
 
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::ids::{BlobId, TransferId};
 use crate::names::AccountName;
 use crate::ordered_map::{OrderedMap, OrderedSet};
@@ -45,7 +45,7 @@ pub use erasure::{ErasureStage, RecordErasure, can_advance_erasures, is_erasure_
 pub(crate) use flawed_periods::{RecordFlaw, note_corrected_clock, note_flaw};
 pub use record::{As2Detail, As2Record, Record, Stream};
 pub(crate) use recording::give_up_segment;
-pub use recording::{NewSegment, SegmentChange, SegmentFinding, SegmentStep, WRITTEN_MAX};
+pub use recording::{NewSegment, SegmentChange, SegmentFinding, SegmentStep, WRITTEN_MAX, is_known_as_deleted};
 pub(crate) use retention::expire;
 pub(crate) use retention::may_recall;
 pub use retention::{CoverageStart, StartCause, coverage_start, expired_before_ms, retention_ms};

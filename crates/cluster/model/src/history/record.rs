@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::as2::{As2Arrival, As2Dispatch, As2DispatchId};
-use crate::ids::TransferId;
+use crate::as2::{As2Arrival, As2Dispatch};
+use crate::ids::{As2DispatchId, TransferId};
 use crate::names::AccountName;
 use crate::tracking::{Activity, FeedEntry, FeedFact};
 use crate::transfers::Transfer;

@@ -4,11 +4,12 @@ use serde::{Deserialize, Serialize};
 
 use super::retention::note_expiry;
 use super::{HistoryTables, LossCause, LostRecords, Segment, Stream};
-use crate::audit::shortened;
 use crate::contents::{self, BlobRecord};
+use crate::encryption::was_committed;
 use crate::ids::{BlobId, NodeId, Sha256};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
+use crate::text::shortened;
 use crate::{BlobTaken, NoSuchBlob, encryption};
 
 /// The most unwritten records that one command moves into a segment.
@@ -193,4 +194,9 @@ pub(crate) fn give_up_segment(state: &mut State, contents: BlobId) -> Result<Out
     }
     state.contents.release(contents);
     Ok(Outcome::Done)
+}
+
+/// Whether a node may delete its copy of a blob that the state does not list, although it has never seen the blob there.
+pub fn is_known_as_deleted(state: &State, blob: BlobId) -> bool {
+    was_committed(state, blob) || state.history.has_replaced(blob)
 }

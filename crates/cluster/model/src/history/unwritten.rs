@@ -6,11 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use super::retention::{expired_before_ms, note_expiry};
 use super::{As2Detail, As2Record, HistoryTables, Record, RecordFlaw, Stream, note_flaw};
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::ids::TransferId;
 use crate::parameter_names::{FEED_KEPT, FEED_MAX, HISTORY_UNWRITTEN, MAX_ACTIVITY, MAX_AS2_RECEIPTS, MAX_TRANSFERS};
 use crate::state::State;
-use crate::transfers::Transfer;
+use crate::transfers::{Transfer, redate_transfer};
 
 /// A segment is due at this number of records, however high the limits on rows are.
 const DUE_MAX: u64 = 4096;
@@ -25,7 +25,7 @@ impl UnwrittenRecord {
     pub(super) fn redate(&mut self, by: Correction) {
         by.redate(&mut self.since_ms);
         match &mut self.record {
-            Record::Transfer(row) => by.redate_transfer(Arc::make_mut(row)),
+            Record::Transfer(row) => redate_transfer(Arc::make_mut(row), by),
             Record::Activity { row, .. } => by.redate(&mut Arc::make_mut(row).at_ms),
             Record::As2(row) => {
                 let row = Arc::make_mut(row);

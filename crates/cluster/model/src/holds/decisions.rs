@@ -4,7 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use super::hold::{Hold, HoldDecision};
 use super::holding::one_line;
-use crate::audit::{Author, SYSTEM};
+use crate::audit::SYSTEM;
+use crate::author::{Author, approvers_in};
 use crate::gate::{self, Bar};
 use crate::ids::{EventId, TransferId};
 use crate::outcome::Rejection;
@@ -72,7 +73,7 @@ fn decision_about(
     Ok(HoldDecision {
         is_release: false,
         by: by.map_or(SYSTEM.0, |(origin, _)| origin.who.as_str()).to_owned(),
-        approved_by: by.and_then(|(_, credential)| approvals::approvers_in(credential)).map(str::to_owned),
+        approved_by: by.and_then(|(_, credential)| approvers_in(credential)).map(str::to_owned),
         comment: one_line(&request.comment, Hold::COMMENT_BYTES_MAX),
         at_ms: state.header.clock_ms,
     })
@@ -80,7 +81,7 @@ fn decision_about(
 
 /// The unfinished deliveries of a run. Before the gate, each had a decision of its own.
 fn deliveries_of_run(state: &State, run: EventId) -> Vec<EventRecord> {
-    let run = state.queue.events().get(&run).filter(|_| gate::is_active(state));
+    let run = state.queue.events().get(&run).filter(|_| crate::legacy::has_gate(state));
     let ids = run.map(|run| state.runs.awaited_deliveries(run)).unwrap_or_default();
     ids.iter().filter_map(|id| state.queue.events().get(id)).cloned().collect()
 }
@@ -227,7 +228,9 @@ fn end_idle(state: &mut State, events: &[EventRecord], decision: Option<&HoldDec
         if is_idle {
             // Another delivery of a schedule may be held for files about which nobody has decided.
             let is_meant = super::transfers_held_by(state, event).iter().all(|file| state.gate.is_refused(*file));
-            if let Some(decision) = decision.filter(|_| is_meant || super::transfers_of_run(state, event).len() == 1) {
+            if let Some(decision) =
+                decision.filter(|_| is_meant || transfers::transfers_of_run(state, event).len() == 1)
+            {
                 record(state, event, decision);
             }
             gate::note_rejection(state, event, None);
@@ -255,7 +258,7 @@ pub(crate) fn reject(
         "" => format!("rejected by {}; it was held because: {reason}", decision.by),
         comment => format!("rejected by {} ({comment}); it was held because: {reason}", decision.by),
     };
-    let is_partial = super::transfers_held_by(state, event).len() < super::transfers_of_run(state, event).len();
+    let is_partial = super::transfers_held_by(state, event).len() < transfers::transfers_of_run(state, event).len();
     let failure = if is_partial { format!("the run has ended, because a part of it was {failure}") } else { failure };
     gate::note_rejection(state, event, (!is_repetition).then_some(Bar::Rejected));
     let mut others = deliveries_of_run(state, event.run_id());

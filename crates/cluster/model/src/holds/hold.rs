@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::ids::{EventId, TransferId};
 use crate::runs::Runs;
 use crate::transfers::{Transfer, TransferState};

@@ -6,13 +6,13 @@
 use super::hold::{Hold, HoldRequest};
 use super::mail::queue_hold_mail;
 use crate::WrongEventState;
-use crate::audit::shortened_to;
 use crate::ids::{EventId, TransferId};
 use crate::outcome::Rejection;
 use crate::queue::{EventRecord, EventState};
 use crate::state::State;
+use crate::text::shortened_to;
 use crate::tracking::TransferChange;
-use crate::transfers::{self, OwnRunChange, TransferState};
+use crate::transfers::{self, OwnRunChange, TransferState, transfers_of_run};
 
 /// A text may contain values from a partner's file, which must not forge further lines in a log or a list.
 pub(super) fn one_line(text: &str, bytes_max: usize) -> String {
@@ -63,10 +63,6 @@ pub(crate) fn await_decision(state: &mut State, id: EventId) -> bool {
 /// The transfers that a decision about this event concerns. The event's own comes first.
 pub fn transfers_held_by(state: &State, event: &EventRecord) -> Vec<TransferId> {
     crate::gate::objected_files(state, event).unwrap_or_else(|| transfers_of_run(state, event))
-}
-
-pub(crate) fn transfers_of_run(state: &State, event: &EventRecord) -> Vec<TransferId> {
-    event.file().map(|file| file.transfer).into_iter().chain(transfers::other_transfers(state, event)).collect()
 }
 
 /// The event that takes a decision about this one: for a run that waits for held deliveries, the first of them.

@@ -8,7 +8,7 @@ use crate::queue::{self, EventKind, EventRecord, MailKind};
 use crate::routes::{ActionKind, Route, Step};
 use crate::state::State;
 
-const MAIL: MailKind = MailKind { kind: "file.held", lane: "held-files" };
+const MAIL: MailKind = MailKind { kind: "file.held", lane: "held-files", is_alarm: true };
 
 /// The data of the mail's event.
 #[derive(Serialize, Deserialize)]
@@ -27,7 +27,7 @@ fn is_mail_about_holds(step: &Step) -> bool {
 pub(crate) fn queue_hold_mail(state: &mut State, event: &EventRecord, held_at: u32) -> Result<(), FailureText> {
     // The event for one of several destinations has no failure steps of its own.
     let run = state.queue.events().get(&event.run_id()).unwrap_or(event);
-    let has_failed = state.runs.run_failure(event.id).is_some() && crate::gate::is_active(state);
+    let has_failed = state.runs.run_failure(event.id).is_some() && crate::legacy::has_gate(state);
     let is_due = |(index, step): &(u32, &Step)| {
         is_mail_about_holds(step) || (has_failed && *index > held_at && step.kind() == "notify")
     };

@@ -6,15 +6,15 @@ use super::Integrations;
 use super::outages::{OutageNews, note_outage, restart_site};
 use super::site_state::{LoginTurn, SiteFailure, SiteNews, SiteState};
 use crate::approvals::ScimHolders;
-use crate::audit::shortened_to;
 use crate::ids::{NodeId, Sha256};
 use crate::indexed_table::IndexedRow;
+use crate::mention::Mention;
 use crate::named::is_default;
 use crate::names::IntegrationName;
-use crate::outcome::{Outcome, Rejection};
-use crate::partners::check_version;
+use crate::outcome::{Outcome, Rejection, check_version};
 use crate::sealed::Sealed;
 use crate::state::State;
+use crate::text::shortened_to;
 use crate::{IntegrationInUse, IntegrationTooLong, NoSuchIntegration, TooManyIntegrations, configuration, legacy};
 
 /// The maximum size of an integration's settings, including addresses and CAs.
@@ -56,7 +56,7 @@ pub struct Integration {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum IntegrationTerm {
     Kind(String),
-    Mention(configuration::Mention),
+    Mention(Mention),
 }
 
 impl IndexedRow for Integration {

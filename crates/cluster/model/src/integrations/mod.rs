@@ -6,7 +6,7 @@
 //! | `integration` | the rows; saving and removing them |
 //! | `people` | the accounts and administrators that end with their directory or provider |
 //! | `site_state` | the outcome of logins to a site |
-//! | `outages`, `site_wait` | pauses and outages of sites, and the events that wait for their end |
+//! | `outages` | pauses and outages of sites |
 //! | `site_slots` | a site's connection limit, divided among the nodes |
 //! | `provisioning`, `assertions` | the users and groups that providers send by SCIM; used SAML assertions |
 //! | `snapshot` | the tables in a snapshot, and their digests |
@@ -20,17 +20,16 @@ mod provisioning;
 mod rejection;
 mod site_slots;
 mod site_state;
-mod site_wait;
 pub(crate) mod snapshot;
 
 use std::ops::Deref;
 
-use crate::apply::Correction;
-use crate::configuration::Mention;
 use crate::indexed_table::IndexedTable;
 use crate::names::IntegrationName;
 use crate::table::Table;
 
+use crate::correction::Correction;
+use crate::mention::Mention;
 pub use command::IntegrationCommand;
 pub use integration::Integration;
 use integration::IntegrationTerm;
@@ -41,8 +40,6 @@ pub use provisioning::{Provisioned, ProvisionedKey, ProvisionedUser, Provisionin
 pub use rejection::IntegrationRejection;
 pub use site_slots::{SiteSlots, SlotRequest, SlotShare};
 pub use site_state::{LoginTurn, SiteFailure, SiteNews, SiteState};
-pub use site_wait::{SiteChange, SiteWait};
-pub(crate) use site_wait::{SiteLines, change_at_site};
 
 /// The integrations, readable as a table, and the state of the sites among them.
 #[derive(Clone, Default)]

@@ -7,14 +7,14 @@ use serde::{Deserialize, Serialize};
 use super::site_state::SiteState;
 use super::{Integration, Integrations};
 use crate::NoSuchIntegration;
-use crate::apply::Correction;
-use crate::audit::shortened_to;
+use crate::correction::Correction;
 use crate::ids::EventId;
 use crate::named::is_default;
 use crate::names::IntegrationName;
 use crate::outcome::{Outcome, Rejection};
 use crate::queue::EventState;
 use crate::state::State;
+use crate::text::shortened_to;
 
 const REASON_BYTES_MAX: usize = 1024;
 
@@ -165,7 +165,7 @@ impl Integrations {
         }
     }
 
-    pub(super) fn change_outage(&mut self, name: &IntegrationName, number: u64, change: impl FnOnce(&mut SiteOutage)) {
+    pub(crate) fn change_outage(&mut self, name: &IntegrationName, number: u64, change: impl FnOnce(&mut SiteOutage)) {
         self.site_states.update(name, |row| row.outage.as_mut().filter(|outage| outage.number == number).map(change));
     }
 }

@@ -1,6 +1,6 @@
 //! The people of a directory or provider lose their access with it, because nothing would report their leaving afterwards.
 
-use crate::configuration::Mention;
+use crate::mention::Mention;
 use crate::{
     Command, Feature, Password, PutAccount, PutIntegration, RemoveAdministratorCertificate, RemoveIntegration,
     SetAdministratorEnabled, State,

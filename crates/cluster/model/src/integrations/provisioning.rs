@@ -6,7 +6,7 @@ use std::hash::{Hash, Hasher};
 use serde::{Deserialize, Serialize};
 
 use crate::indexed_table::{IndexedRow, IndexedTable};
-use crate::partners::check_version;
+use crate::outcome::check_version;
 use crate::{
     AccountName, AdministratorRole, Feature, IntegrationName, ManagedByScim, NoSuchIntegration, Outcome, Password,
     Rejection, State,

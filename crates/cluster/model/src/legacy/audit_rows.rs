@@ -4,16 +4,17 @@
 use jiff::Timestamp;
 use serde_json::Value;
 
-use crate::audit::{AuditRecord, shortened};
+use crate::audit::AuditRecord;
 use crate::change::{brief, certificate_fingerprints, of_node};
 use crate::command::Command;
 use crate::files::SharedFolder;
 use crate::integrations::Integration;
 use crate::names::{AccountName, GroupName, IntegrationName, KindPattern};
 use crate::partners::{FolderRights, SshAccessChange, SshKey, StoredSetting, in_words};
+use crate::protocol::Protocol;
 use crate::routes::{SharedRouteChange, Step};
 use crate::state::State;
-use crate::transfers::Protocol;
+use crate::text::shortened;
 use crate::trust::AcmeSettings;
 use crate::{
     ChangeAcmeCertificate, ChangeSharedRoutes, ChangeSshAccess, CreateApiToken, ParameterChange, ParameterChanges,

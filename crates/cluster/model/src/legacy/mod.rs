@@ -44,7 +44,7 @@ pub(crate) use raising::unrecorded_formats;
 pub(crate) use request_values::{OldValues, changed_values_in_words};
 pub(crate) use rules::{
     attempts_since_ms, checks_references, compares_keyholders, describes_changes, ends_sessions_with_factor,
-    has_arrivals, has_automation, has_folders, has_full_records, has_grants, has_implied_folders, has_limits,
+    has_arrivals, has_automation, has_folders, has_full_records, has_gate, has_grants, has_implied_folders, has_limits,
     has_partner_texts, has_request_outlines, has_send_follow_ups, marks_since_ms, names_abandoned_files,
     records_login_uses, records_manual_changes, records_vacancies, refuses_similar_accounts,
 };

@@ -1,5 +1,6 @@
 //! The lists by which release 0.10 sorts parameters under four eyes. They also apply to names that have no declaration.
 
+use super::rules::has_gate;
 use crate::configuration::access::AccessArea;
 use crate::parameter_names::{ACTIVITY_RETENTION, WHEN_IN_DOUBT};
 use crate::state::State;
@@ -53,7 +54,7 @@ fn affects_logins(parameter: &str) -> bool {
 pub(crate) fn undeclared_area(state: &State, name: &str) -> AccessArea {
     let deletes_history = name == ACTIVITY_RETENTION && state.history.is_begun();
     // Nodes of release 0.10 do not know this parameter, and count it.
-    let is_of_gate = name == WHEN_IN_DOUBT && crate::gate::is_active(state);
+    let is_of_gate = name == WHEN_IN_DOUBT && has_gate(state);
     if deletes_history || ["Access.", "Audit.", "History.", "Passwords."].iter().any(|group| name.starts_with(group)) {
         AccessArea::Controls
     } else if affects_logins(name) && !is_of_gate {

@@ -1,11 +1,11 @@
 //! The rules that changed between releases 0.1 and 0.10. An old log must replay to the state that its own release built, so `apply` asks
-//! these questions. Every answer is `true` in a cluster that serves, and no proposer asks.
+//! these questions. Every answer is `true` in a cluster that serves, and no proposer asks. The exception is [`has_gate`], of release 0.11.
 //!
 //! Old logs need no check of their commands: every release refused a command of later formats before it reached the log.
 
 use std::cmp::Ordering;
 
-use crate::formats::Release;
+use crate::formats::{Feature, Release};
 use crate::parameter_names::FORMATS;
 use crate::state::State;
 
@@ -127,4 +127,9 @@ pub(crate) fn marks_since_ms(state: &State) -> u64 {
             tenth.map_or(0, |row| row.changed_ms.min(switched_ms))
         }
     }
+}
+
+/// Whether the cluster has finished its upgrade to a release with the gate.
+pub(crate) fn has_gate(state: &State) -> bool {
+    !state.bypasses_gate && state.formats().has(Feature::DeliveryGate)
 }

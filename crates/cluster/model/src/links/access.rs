@@ -2,15 +2,15 @@
 //!
 //! `apply` never reads folder rights, so it calls only the functions that leave them out. The gateway checks the rights at each request.
 
-use super::link::{FileRequest, Link, LinkMaker, LinkPolicy};
+use super::link::{FileRequest, Link, LinkMaker};
 use super::refusal::LinkRefusal;
 use crate::administrators::AdministratorRole;
-use crate::names::{AccountName, FilePath};
-use crate::partners::{self, Right};
+use crate::names::{AccountName, FilePath, LoginName};
+use crate::parameter_names;
+use crate::partners::{self, LinkPolicy, Right};
 use crate::queue::FileSubject;
-use crate::reviews::{LoginName, needs_sign_on};
+use crate::reviews::needs_sign_on;
 use crate::state::State;
-use crate::{files, parameter_names};
 
 /// Whether the cluster has links. They also need the mail server and the public address of all grants.
 pub fn is_enabled(state: &State) -> bool {
@@ -145,7 +145,8 @@ pub(super) fn check_room(
 ) -> Result<(), LinkRefusal> {
     check_scanner(state, account)?;
     // A guest cannot rename, so a file with a temporary name would never be scanned.
-    if path.folders().last() != Some(request.folder.as_str()) || files::temporary_names(state).contain(path.file_name())
+    if path.folders().last() != Some(request.folder.as_str())
+        || crate::parameters::temporary_names(state).contain(path.file_name())
     {
         return Err(LinkRefusal::Name);
     }

@@ -1,10 +1,10 @@
 //! Counts the downloads through a link. A download that was resumed, or fetched in ranges, is complete once every byte has been sent.
 
 use super::link::{LinkSubject, LinkedFile};
-use crate::grants::GrantId;
+use crate::ids::GrantId;
+use crate::protocol::Protocol;
 use crate::state::State;
 use crate::tracking::{Activity, ActivityKind};
-use crate::transfers::Protocol;
 
 /// The separate ranges that a file remembers. A further one is not counted.
 const RANGES_MAX: usize = 16;

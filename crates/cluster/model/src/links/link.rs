@@ -9,31 +9,6 @@ use crate::ids::{BlobId, EventId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::FileSubject;
 
-/// The people who may make links for an account. Persisted: variants are only added, at the end.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum LinkPolicy {
-    /// Nobody, even if a group allows links. This is the default.
-    Off,
-    /// Administrators and routes.
-    Staff,
-    /// The account's logins too.
-    All,
-}
-
-impl LinkPolicy {
-    pub const ALL: [Self; 3] = [Self::Off, Self::Staff, Self::All];
-
-    /// The user-facing name.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Off => "off",
-            Self::Staff => "staff",
-            Self::All => "all",
-        }
-    }
-}
-
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Link {

@@ -20,10 +20,11 @@ mod uploads;
 mod uses;
 mod withdrawal;
 
+pub use crate::partners::LinkPolicy;
 pub use access::{check_download, check_open, check_upload, is_enabled, may_make, obstacle};
 pub use downloads::LinkDownload;
 pub(crate) use downloads::note_download;
-pub use link::{FileRequest, Link, LinkMaker, LinkPolicy, LinkSubject, LinkedFile};
+pub use link::{FileRequest, Link, LinkMaker, LinkSubject, LinkedFile};
 pub use making::{LinkTerms, NewLink, NewLinkSubject, lifetime_max_ms, upload_bytes_max};
 pub(crate) use making::{add_link, let_go, share_files};
 pub use refusal::LinkRefusal;

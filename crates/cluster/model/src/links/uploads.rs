@@ -6,11 +6,13 @@ use super::access::{check_open, check_room};
 use super::link::LinkSubject;
 use super::refusal::LinkRefusal;
 use crate::files::{self, WayIn};
-use crate::grants::{Grant, GrantId};
+use crate::grants::Grant;
+use crate::ids::GrantId;
 use crate::outcome::{Outcome, Rejection};
+use crate::protocol::Protocol;
 use crate::routes::{self, Step};
 use crate::state::State;
-use crate::transfers::{Protocol, Transfer};
+use crate::transfers::Transfer;
 use crate::{AccountName, FileStored, PutCondition};
 
 /// The client in the records of a guest.

@@ -1,16 +1,9 @@
-//! The commands that concern the cluster and its members, and the rule that applies each.
+//! The commands that concern the cluster and its members. `apply` dispatches them.
 
 use serde::{Deserialize, Serialize};
 
 use super::failovers::FailoverRecord;
-use super::join_tokens::create_join_token;
-use super::membership::{
-    admit_member, create_cluster, move_member, node_lost, node_started, remove_member, set_member_leaving,
-    set_member_zone,
-};
-use super::reserve::change_reserve;
-use super::roles::set_transaction_manager;
-use crate::{Authority, MemberRole, NodeId, Outcome, Rejection, ReserveChange, SessionId, Sha256, State, ZoneName};
+use crate::{Authority, MemberRole, NodeId, ReserveChange, SessionId, Sha256, ZoneName};
 
 /// A command that concerns the cluster and its members.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -85,35 +78,6 @@ pub enum MemberCommand {
         node: NodeId,
         name: String,
     },
-}
-
-impl MemberCommand {
-    pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
-        match self {
-            Self::CreateCluster { id, name, parameters, now_ms } => {
-                create_cluster(state, *id, name, parameters, *now_ms)
-            }
-            Self::CreateJoinToken { secret_hash, expires_ms, created_by, now_ms } => {
-                create_join_token(state, *secret_hash, *expires_ms, created_by, *now_ms)
-            }
-            Self::AdmitMember(command) => admit_member(state, command),
-            Self::SetMemberZone { node, zone, now_ms } => set_member_zone(state, *node, zone.as_ref(), *now_ms),
-            Self::RemoveMember { node, now_ms } => remove_member(state, *node, *now_ms),
-            Self::MoveMember { node, position } => move_member(state, *node, *position),
-            Self::NodeStarted(command) => node_started(state, command),
-            Self::NodeLost { node, session, now_ms, .. } => node_lost(state, *node, *session, *now_ms),
-            Self::RecordFailover { failover } => Ok(state.members.record_failover(*failover)),
-            Self::RenameMember { node, name } => state.members.rename(*node, name),
-            Self::MemberFilled { node } => state.members.member_filled(*node),
-            Self::SetTransactionManager { node, is_stopped, now_ms } => {
-                set_transaction_manager(state, *node, *is_stopped, *now_ms)
-            }
-            Self::SetMemberLeaving { node, is_leaving, now_ms } => {
-                set_member_leaving(state, *node, *is_leaving, *now_ms)
-            }
-            Self::ChangeReserve { change, now_ms } => change_reserve(state, change, *now_ms),
-        }
-    }
 }
 
 /// Admits a member and trusts its CA. `token` is the hash of the token's secret; the first member needs none.

@@ -31,7 +31,7 @@ impl Members {
     }
 
     /// A repeated proposal changes nothing. The term is not the key, because a restored cluster counts its terms again.
-    pub(super) fn record_failover(&mut self, failover: FailoverRecord) -> Outcome {
+    pub(crate) fn record_failover(&mut self, failover: FailoverRecord) -> Outcome {
         if !self.failovers().any(|known| *known == failover) {
             let number = self.failovers.last().map_or(0, |(last, _)| last.saturating_add(1));
             self.failovers.insert(number, failover);

@@ -7,18 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use super::Members;
 use super::reserve::ReserveChange;
-use crate::approvals::ApprovalChange;
-use crate::command::Command;
-use crate::encryption::ErasureChange;
 use crate::ids::NodeId;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
-use crate::{
-    BeginStep, ChangeErasure, ChangeReserve, ChangeRun, Claim, Complete, ContentsWritten, DirectoryAnswered,
-    EndLoginSession, FeedRead, HandedOver, NoHandOver, NodeLost, NodeStarted, NoteSite, OpenLoginSession, PublishFile,
-    RecordActivity, RecordFailedLogins, RecordOperation, RemoveMember, RenewLeases, ReplicaAdded, ReplicaLost,
-    ReportCertificates, RequestSiteSlots, RotationUnderWay, SecretAdopted, SetMemberLeaving,
-};
+use crate::{HandedOver, NoHandOver, RotationUnderWay};
 
 /// The hand-over that has closed this site.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -63,14 +55,6 @@ impl Members {
         let cancelled = self.hand_overs.update(&(), |row| row.phase = HandOverPhase::Cancelling);
         cancelled.map(|()| Outcome::Done).ok_or(Rejection::Members(NoHandOver))
     }
-
-    /// Rejects a command that a closed site may not apply. The command inside an `Attributed` is checked when it is unwrapped.
-    pub(crate) fn check_site_open(&self, command: &Command) -> Result<(), Rejection> {
-        match self.hand_over() {
-            Some(row) if !row.allows(command) => Err(HandedOver { reserve: row.reserve }.into()),
-            _ => Ok(()),
-        }
-    }
 }
 
 /// The number of the hand-over to this reserve, if it is not being cancelled and no event is running. No contents can be added to such
@@ -112,48 +96,6 @@ pub(super) fn take_hand_over_answer(state: &mut State, node: NodeId, answer: Opt
 }
 
 impl HandOver {
-    /// Lists what is allowed, so that a new command is rejected until somebody decides otherwise.
-    fn allows(&self, command: &Command) -> bool {
-        use Command as C;
-        let is_cancelling = self.phase == HandOverPhase::Cancelling;
-        match command {
-            C::Members(ChangeReserve { .. }) | C::Attributed { .. } => true,
-            // The nodes keep running, and may restart.
-            C::Tick { .. }
-            | C::SetClockDoubt { .. }
-            | C::Members(
-                NodeStarted(_) | NodeLost { .. } | crate::RecordFailover { .. } | crate::RenameMember { .. },
-            )
-            | C::Trust(ReportCertificates { .. } | SecretAdopted { .. })
-            | C::Contents(ReplicaAdded { .. } | ReplicaLost { .. } | ContentsWritten { .. })
-            | C::Encryption(ChangeErasure { change: ErasureChange::Report { .. }, .. }) => true,
-            // These need a lease, and `Claim` grants none.
-            C::Queue(Claim { .. } | BeginStep { .. } | RenewLeases { .. } | Complete { .. })
-            | C::Runs(ChangeRun(_) | PublishFile(_)) => true,
-            // Running steps and tests of sites need connections.
-            C::Integrations(RequestSiteSlots { .. }) => true,
-            // Records of what has already happened.
-            C::Integrations(NoteSite { .. }) | C::Tracking(RecordActivity { .. } | FeedRead { .. }) => true,
-            // Administrators must be able to log in, to watch the hand-over or to cancel it.
-            C::Integrations(crate::UseAssertion { .. } | crate::NoteMetadataSigners { .. }) => true,
-            C::Reviews(crate::NoteSignOn { .. }) => true,
-            C::Administrators(OpenLoginSession(_) | EndLoginSession { .. } | RecordFailedLogins { .. })
-            | C::Partners(DirectoryAnswered { .. }) => true,
-            C::Audit(RecordOperation { operation, .. }) => {
-                ["cluster.backup", "primary.hand-over"].contains(&&**operation)
-            }
-            // A reserve that is gone for good cannot confirm a cancellation. Its removal, which may need an approval, opens the site.
-            C::Members(SetMemberLeaving { node, .. } | RemoveMember { node, .. }) => {
-                is_cancelling && *node == self.reserve
-            }
-            C::ChangeApprovals(ApprovalChange::Approve { .. }) => is_cancelling,
-            C::WithContents { command, .. } => {
-                matches!(command.decode(), Some(C::Runs(ChangeRun(_))))
-            }
-            _ => false,
-        }
-    }
-
     /// For the audit log.
     pub(crate) fn in_words(&self) -> String {
         let verb = if self.phase == HandOverPhase::Cancelling { "cancelling the hand-over" } else { "handing over" };

@@ -22,7 +22,7 @@ impl Members {
     }
 }
 
-pub(super) fn create_join_token(
+pub(crate) fn create_join_token(
     state: &mut State,
     secret_hash: Sha256,
     expires_ms: u64,

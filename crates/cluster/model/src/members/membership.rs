@@ -7,29 +7,52 @@ use super::Members;
 use super::member::{Cluster, Leaving, Member};
 use super::roles::note_new_member;
 use super::zone::ZoneName;
-use crate::backlog::{self, Job};
 use crate::ids::{NodeId, SessionId};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 use crate::{
-    AdmitMember, ClusterDisabled, ClusterExists, LastMember, MemberNameTaken, NoSuchMember, NodeStarted, OnlyHolder,
-    StaleSession, TokenExpired, TokenUnknown, TokenUsed, TooManyMembers, WouldLoseQuorum, contents, legacy, parameters,
-    queue, trust,
+    AdmitMember, ClusterDisabled, ClusterExists, LastMember, MemberNameTaken, NoSuchMember, NodeStarted, StaleSession,
+    TokenExpired, TokenUnknown, TokenUsed, TooManyMembers, WouldLoseQuorum, parameters,
 };
 
 /// The maximum number of members. There are far fewer voters; this limit just keeps lists short.
 const MAX_MEMBERS: usize = 100;
 
 impl Members {
+    pub(crate) fn note_start(&mut self, command: &NodeStarted, changed_ms: u64) {
+        let NodeStarted { node, session, version, mesh_address, admin_url, transfer_url, .. } = command;
+        self.rows.update(node, |member| {
+            if member.session != Some(*session) {
+                member.changed_ms = changed_ms;
+            }
+            member.session = Some(*session);
+            member.version.clone_from(version);
+            member.mesh_address.clone_from(mesh_address);
+            member.admin_url.clone_from(admin_url);
+            member.transfer_url.clone_from(transfer_url);
+        });
+    }
+
+    pub(crate) fn note_loss(&mut self, node: NodeId, changed_ms: u64) {
+        self.rows.update(&node, |member| {
+            member.session = None;
+            member.changed_ms = changed_ms;
+        });
+    }
+
+    pub(crate) fn remove_row(&mut self, node: NodeId) {
+        self.rows.remove(&node);
+    }
+
     /// A cluster cannot consist of witnesses alone.
-    fn check_others_serve(&self, node: NodeId) -> Result<(), Rejection> {
+    pub(crate) fn check_others_serve(&self, node: NodeId) -> Result<(), Rejection> {
         let serves = |other: &Member| other.id != node && other.is_full() && self.keeps_contents(other.id);
         if self.rows.values().any(serves) { Ok(()) } else { Err(LastMember.into()) }
     }
 
     /// Checks that the quorum survives the member's removal. Removing a member that is already down cannot break the quorum, and
     /// reserves are no part of it.
-    fn check_quorum_without(&self, member: &Member) -> Result<(), Rejection> {
+    pub(crate) fn check_quorum_without(&self, member: &Member) -> Result<(), Rejection> {
         let others = || self.rows.values().filter(|other| other.id != member.id && !other.is_reserve());
         let (members, up) = (others().count(), others().filter(|other| other.is_up()).count());
         if member.is_up() && !member.is_reserve() && up * 2 <= members {
@@ -38,7 +61,7 @@ impl Members {
         Ok(())
     }
 
-    pub(super) fn rename(&mut self, node: NodeId, name: &str) -> Result<Outcome, Rejection> {
+    pub(crate) fn rename(&mut self, node: NodeId, name: &str) -> Result<Outcome, Rejection> {
         self.check_member(node)?;
         self.rows.update(&node, |member| name.clone_into(&mut member.name));
         Ok(Outcome::Done)
@@ -55,7 +78,7 @@ impl Members {
     }
 }
 
-pub(super) fn create_cluster(
+pub(crate) fn create_cluster(
     state: &mut State,
     id: u128,
     name: &str,
@@ -73,7 +96,7 @@ pub(super) fn create_cluster(
     Ok(Outcome::Done)
 }
 
-pub(super) fn admit_member(state: &mut State, command: &AdmitMember) -> Result<Outcome, Rejection> {
+pub(crate) fn admit_member(state: &mut State, command: &AdmitMember) -> Result<Outcome, Rejection> {
     let AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, zone, now_ms } = command;
     // Only the first member joins without a token: `init` proposes it as the cluster's second command.
     if token.is_none() && !state.members.rows.is_empty() {
@@ -131,7 +154,7 @@ pub(super) fn admit_member(state: &mut State, command: &AdmitMember) -> Result<O
     Ok(Outcome::MemberAdmitted { node, again: false })
 }
 
-pub(super) fn set_member_zone(
+pub(crate) fn set_member_zone(
     state: &mut State,
     node: NodeId,
     zone: Option<&ZoneName>,
@@ -145,34 +168,7 @@ pub(super) fn set_member_zone(
     Ok(Outcome::Done)
 }
 
-pub(super) fn remove_member(state: &mut State, node: NodeId, now_ms: u64) -> Result<Outcome, Rejection> {
-    let member = state.members.rows.get(&node).cloned().ok_or(NoSuchMember { node })?;
-    state.members.check_others_serve(node)?;
-    state.members.check_quorum_without(&member)?;
-    let alone = contents::count_held_only_by(state, node);
-    if alone > 0 {
-        return Err(OnlyHolder { node, contents: alone }.into());
-    }
-    contents::check_zones_without(state, node)?;
-    state.advance_clock(now_ms);
-    queue::return_leases(state, node);
-    state.integrations.release_sites_of(node);
-    state.members.rows.remove(&node);
-    state.header.servers.retain(|other| *other != node);
-    trust::forget_member(state, &member);
-    state.parameters.forget_values_of(node);
-    state.members.forget_reserve(node);
-    if legacy::has_limits(state) {
-        backlog::queue_job(state, Job::DropHolders { after: None });
-    } else {
-        let held: Vec<_> =
-            state.contents.iter().filter(|(_, blob)| blob.holders.contains(&node)).map(|(id, _)| *id).collect();
-        held.into_iter().for_each(|blob| backlog::drop_former_holders(state, blob));
-    }
-    Ok(Outcome::Done)
-}
-
-pub(super) fn move_member(state: &mut State, node: NodeId, position: u32) -> Result<Outcome, Rejection> {
+pub(crate) fn move_member(state: &mut State, node: NodeId, position: u32) -> Result<Outcome, Rejection> {
     let servers = &mut state.header.servers;
     let from = servers.iter().position(|other| *other == node).ok_or(NoSuchMember { node })?;
     servers.remove(from);
@@ -180,48 +176,7 @@ pub(super) fn move_member(state: &mut State, node: NodeId, position: u32) -> Res
     Ok(Outcome::Done)
 }
 
-pub(super) fn node_started(state: &mut State, command: &NodeStarted) -> Result<Outcome, Rejection> {
-    let NodeStarted { node, session, version, mesh_address, admin_url, transfer_url, now_ms } = command;
-    let member = state.members.rows.get(node).ok_or(NoSuchMember { node: *node })?;
-    let same = member.session == Some(*session);
-    state.advance_clock(*now_ms);
-    if !same {
-        queue::return_leases(state, *node);
-        state.integrations.release_sites_of(*node);
-    }
-    let changed_ms = state.header.clock_ms;
-    state.members.rows.update(node, |member| {
-        if !same {
-            member.changed_ms = changed_ms;
-        }
-        member.session = Some(*session);
-        member.version.clone_from(version);
-        member.mesh_address.clone_from(mesh_address);
-        member.admin_url.clone_from(admin_url);
-        member.transfer_url.clone_from(transfer_url);
-    });
-    Ok(Outcome::Done)
-}
-
-pub(super) fn node_lost(
-    state: &mut State,
-    node: NodeId,
-    session: SessionId,
-    now_ms: u64,
-) -> Result<Outcome, Rejection> {
-    state.members.check_session(node, session)?;
-    state.advance_clock(now_ms);
-    queue::return_leases(state, node);
-    state.integrations.release_sites_of(node);
-    let changed_ms = state.header.clock_ms;
-    state.members.rows.update(&node, |member| {
-        member.session = None;
-        member.changed_ms = changed_ms;
-    });
-    Ok(Outcome::Done)
-}
-
-pub(super) fn set_member_leaving(
+pub(crate) fn set_member_leaving(
     state: &mut State,
     node: NodeId,
     is_leaving: bool,

@@ -25,7 +25,7 @@ mod zone;
 
 use std::ops::Deref;
 
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::ids::{NodeId, Sha256};
 use crate::table::Table;
 
@@ -33,11 +33,13 @@ pub use command::{AdmitMember, MemberCommand, NodeStarted};
 pub use failovers::{FAILOVERS_KEPT, FailoverRecord};
 pub use hand_over::{HandOver, HandOverPhase, ReserveAnswer, is_closed_for};
 pub use join_tokens::usable_join_tokens;
-pub(crate) use join_tokens::{expire_join_tokens, expire_join_tokens_by};
+pub(crate) use join_tokens::{create_join_token, expire_join_tokens, expire_join_tokens_by};
 pub use member::{Cluster, JoinToken, Leaving, Member, MemberRole, StoppedTm, former_members};
+pub(crate) use membership::{admit_member, create_cluster, move_member, set_member_leaving, set_member_zone};
 pub use rejection::MemberRejection;
+pub(crate) use reserve::change_reserve;
 pub use reserve::{RESERVE_SILENCE_MS, ReserveChange, ReserveReport, data_digest, reserve_delaying_conversion};
-pub(crate) use roles::{drop_member, make_only_server};
+pub(crate) use roles::{drop_member, make_only_server, set_transaction_manager};
 pub use zone::{ZoneName, ZoneNameError, running_zones};
 
 /// The members of the cluster, readable as a table.

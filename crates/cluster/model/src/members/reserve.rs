@@ -11,11 +11,11 @@ use super::Members;
 use super::hand_over::{ReserveAnswer, begin_hand_over, take_hand_over_answer};
 use super::member::Member;
 use crate::NotReserve;
-use crate::audit::shortened;
 use crate::ids::{BlobId, NodeId};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 use crate::table::Table;
+use crate::text::shortened;
 
 /// A reserve that has had no contact with a primary for this long counts as out of contact. It reports three times as often.
 pub const RESERVE_SILENCE_MS: u64 = 15_000;
@@ -117,7 +117,7 @@ impl Members {
     }
 
     /// Removing a reserve also ends a hand-over to it.
-    pub(super) fn forget_reserve(&mut self, node: NodeId) {
+    pub(crate) fn forget_reserve(&mut self, node: NodeId) {
         if self.hand_over().is_some_and(|row| row.reserve == node) {
             self.hand_overs.remove(&());
         }
@@ -160,7 +160,7 @@ pub fn data_digest(state: &State) -> u64 {
     data.digest()
 }
 
-pub(super) fn change_reserve(state: &mut State, change: &ReserveChange, now_ms: u64) -> Result<Outcome, Rejection> {
+pub(crate) fn change_reserve(state: &mut State, change: &ReserveChange, now_ms: u64) -> Result<Outcome, Rejection> {
     match change {
         ReserveChange::BeginHandOver { reserve } => begin_hand_over(state, *reserve, now_ms),
         ReserveChange::CancelHandOver => state.members.cancel_hand_over(),

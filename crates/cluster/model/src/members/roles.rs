@@ -29,7 +29,7 @@ impl Parameters {
 }
 
 impl Members {
-    pub(super) fn member_filled(&mut self, node: NodeId) -> Result<Outcome, Rejection> {
+    pub(crate) fn member_filled(&mut self, node: NodeId) -> Result<Outcome, Rejection> {
         self.check_member(node)?;
         self.rows.update(&node, |member| member.filling_since_ms = None);
         Ok(Outcome::Done)
@@ -45,7 +45,7 @@ impl Members {
     }
 }
 
-pub(super) fn set_transaction_manager(
+pub(crate) fn set_transaction_manager(
     state: &mut State,
     node: Option<NodeId>,
     is_stopped: bool,

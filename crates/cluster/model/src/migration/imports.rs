@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::ImportList;
 use super::copies::{ImportedCopy, key_of};
-use crate::audit::{self, AuditAction, Origin};
+use crate::audit::{self, AuditAction};
+use crate::author::Origin;
 use crate::files::{self, Arrival, Entry, FileRecord, WayIn};
 use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath, IntegrationName};
@@ -262,7 +263,7 @@ pub(crate) fn store_imported(
         fetched_ms: None,
         properties: None,
     };
-    if crate::gate::is_active(state) {
+    if crate::legacy::has_gate(state) {
         state.guards.remember_import(account, path.as_str(), &record);
     }
     if state.formats().has(crate::Feature::OutsideServers) {

@@ -7,12 +7,10 @@
 //! | `copies` | the record of the files that imports have stored |
 //! | `old_passwords` | the passwords that were tried at the old server |
 //! | `old_home` | the choice of an account's folder at the old server |
-//! | `flow` | the routes that apply while a partner's files are still processed on the old server |
 //! | `snapshot` | the tables in a snapshot |
 
 mod command;
 mod copies;
-mod flow;
 mod import_list;
 mod imports;
 mod old_home;
@@ -20,15 +18,15 @@ mod old_passwords;
 mod rejection;
 pub(crate) mod snapshot;
 
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::names::AccountName;
 use crate::table::Table;
 
+pub use crate::partners::Flow;
+pub use crate::routes::{is_flow_old, rests};
 pub use command::MigrationCommand;
 pub(crate) use copies::forget_copies;
 pub use copies::{ImportedCopy, copy_at, has_copies};
-pub use flow::{Flow, is_flow_old, rests};
-pub(crate) use flow::{may_pass_on, why_not_passed_on};
 pub use import_list::ImportList;
 pub use imports::{FileImport, IMPORT_ACCOUNTS_MAX, IMPORT_CHANGES_MAX, ImportChange, ImportResult, OpenImport};
 pub(crate) use imports::{record_abandoned_imports, record_rest_of_import, store_imported};

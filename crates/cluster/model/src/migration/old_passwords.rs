@@ -3,12 +3,14 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::audit::{self, AuditAction, Origin, shortened};
+use crate::audit::{self, AuditAction};
+use crate::author::Origin;
 use crate::names::{AccountName, IntegrationName};
 use crate::outcome::{Outcome, Rejection};
 use crate::partners::{AccountSettings, Login};
 use crate::password::Password;
 use crate::state::State;
+use crate::text::shortened;
 use crate::{NotLearning, PasswordBeingTried, PasswordWasRefused, PutAccount, TooManyTrials};
 
 /// The attempts of one login at the old server.

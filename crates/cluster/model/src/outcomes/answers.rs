@@ -10,8 +10,8 @@ use crate::holds::{self, HoldRequest};
 use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, KindPattern, LaneName};
 use crate::queue::{self, EventKind, EventRecord, EventState, FileSubject, Subject};
-use crate::routes::{self, ActionKind, Route, RouteInput, Step};
-use crate::runs::{FileFault, NamedValues, WorkFile};
+use crate::routes::{self, NamedValues, Route, RouteInput, Step, answer_settings, is_answer_route};
+use crate::runs::{FileFault, WorkFile};
 use crate::state::State;
 
 const KIND: &str = "file.answer";
@@ -50,19 +50,6 @@ impl EventRecord {
     pub fn is_answer(&self) -> bool {
         self.delivery().map_or(self.kind.name(), |origin| origin.run_kind.as_str()) == KIND
     }
-}
-
-/// Only a `when` can precede the step.
-fn answer_settings(steps: &[Step]) -> Option<&str> {
-    steps.iter().take(2).find_map(|step| match step {
-        Step::Action { kind: ActionKind::Answer, settings } => Some(settings.as_str()),
-        _ => None,
-    })
-}
-
-/// Whether the outcomes of files start the route, instead of their arrival.
-pub fn is_answer_route(steps: &[Step]) -> bool {
-    answer_settings(steps).is_some()
 }
 
 #[derive(Default, Deserialize)]
@@ -112,7 +99,7 @@ fn new_watch(state: &State, id: TransferId, run: Option<EventId>) -> Option<Outc
     // The scan of an upload that still has its temporary name does not accept the file.
     let event = run.and_then(|run| state.queue.events().get(&run));
     let only_scans = event.is_some_and(|event| event.route.steps.iter().all(|step| step.kind() == "scan"));
-    if only_scans && crate::files::temporary_names(state).contain(path.file_name()) {
+    if only_scans && crate::parameters::temporary_names(state).contain(path.file_name()) {
         return None;
     }
 
@@ -152,7 +139,7 @@ fn hold_possible_repetition(state: &mut State, event: EventId, file: TransferId,
 
 /// Whether a recovery itself stops an open answer at this delivery.
 fn asks_operator(step: &Step) -> bool {
-    step.passes_file_on() && crate::recovery::is_unsafe_to_repeat(step)
+    step.passes_file_on() && routes::is_unsafe_to_repeat(step)
 }
 
 /// Marks the files that a former cluster may have answered, and holds their open answers.
@@ -174,7 +161,7 @@ pub(crate) fn hold_inherited_answers(state: &mut State) {
 
 /// Records a resubmission or a resend, and holds it if the sender may have replaced a file because of our answer.
 pub(crate) fn hold_after_rejection(state: &mut State, run: EventId) {
-    let files = state.queue.events().get(&run).map(|event| holds::transfers_of_run(state, event));
+    let files = state.queue.events().get(&run).map(|event| crate::transfers::transfers_of_run(state, event));
     for file in files.unwrap_or_default() {
         let Some(row) = watch_of_sender(state, file) else { continue };
         let was_rejected = row.answers.outcomes.contains(&FileOutcome::Rejected)

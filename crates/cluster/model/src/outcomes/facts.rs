@@ -20,7 +20,7 @@ fn watched_files(state: &State, event: &EventRecord) -> Vec<TransferId> {
     if state.runs.watches.is_empty() {
         return Vec::new();
     }
-    let mut files = holds::transfers_of_run(state, event);
+    let mut files = transfers::transfers_of_run(state, event);
     files.retain(|file| watches_of(state, *file).next().is_some());
     files
 }

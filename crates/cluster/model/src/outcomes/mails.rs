@@ -7,16 +7,17 @@ use serde::{Deserialize, Serialize};
 use super::answer_notices::{AnswerEnd, note_answer_mail};
 use super::facts::has_fallback;
 use super::watch::{FileOutcome, OutcomeKey, OutcomeWatch, watch_of_answer};
-use crate::audit::shortened_to;
 use crate::holds;
 use crate::ids::{EventId, NodeId, TransferId};
 use crate::names::AccountName;
-use crate::queue::{self, EventRecord, EventState, FileSubject, MailKind, StepResult};
+use crate::queue::{self, EventRecord, EventState, FileSubject, MailKind};
 use crate::routes::{ActionKind, Route, Step};
 use crate::runs::WorkFile;
 use crate::state::State;
+use crate::step_report::StepResult;
+use crate::text::shortened_to;
 
-const MAIL: MailKind = MailKind { kind: "file.ended", lane: "held-files" };
+const MAIL: MailKind = MailKind { kind: "file.ended", lane: "held-files", is_alarm: false };
 /// This many paths of this length fit into the data of one event.
 const FILES_PER_MAIL: usize = 100;
 const PATH_BYTES_MAX: usize = 255;

@@ -7,12 +7,13 @@ use serde::{Deserialize, Serialize};
 use super::answer_notices::AnswerNotices;
 use super::corrections::OutcomeCorrections;
 use super::mails::NotifiedPerson;
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::ids::{EventId, NodeId, TransferId};
 use crate::indexed_table::IndexedRow;
 use crate::names::AccountName;
 use crate::queue::FileSubject;
-use crate::runs::{FileFault, NamedValues, WorkFile};
+use crate::routes::NamedValues;
+use crate::runs::{FileFault, WorkFile};
 use crate::state::State;
 
 /// A file keeps its number in an account to which a step gives it, but has another outcome there.

@@ -1,11 +1,10 @@
-//! The commands that concern parameters, and the rule that applies each.
+//! The commands that concern parameters. `apply` dispatches them.
 
 use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
 
-use super::parameter::set_parameters;
-use crate::{Command, NodeId, Outcome, Rejection, State};
+use crate::{Command, NodeId};
 
 /// A command that concerns parameters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,20 +12,6 @@ use crate::{Command, NodeId, Outcome, Rejection, State};
 pub enum ParameterCommand {
     /// Sets all of these parameters, or none.
     SetParameters { changes: ParameterChanges, changed_by: String, now_ms: u64 },
-}
-
-impl ParameterCommand {
-    pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
-        let Self::SetParameters { changes, changed_by, now_ms } = self;
-        let had_gate = crate::gate::is_active(state);
-        let outcome = set_parameters(state, changes, changed_by, *now_ms)?;
-        if !had_gate && crate::gate::is_active(state) {
-            crate::gate::begin_adoption(state);
-            crate::grants::review_invitations_by(state, None);
-            crate::approvals::complete_old_policy(state, *now_ms)?;
-        }
-        Ok(outcome)
-    }
 }
 
 /// The new value of one parameter.

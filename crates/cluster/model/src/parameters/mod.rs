@@ -4,25 +4,31 @@
 //! |---|---|
 //! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `parameter` | the rows; reading and setting values |
+//! | `temporary_names` | the patterns of temporary file names |
+//! | `restores` | the record of earlier restores |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod command;
 mod parameter;
 mod rejection;
+mod restores;
 pub(crate) mod snapshot;
+mod temporary_names;
 
 use std::ops::Deref;
 
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::ids::NodeId;
 use crate::parameter_names;
-use crate::recovery::FormerCluster;
 use crate::table::Table;
 
 pub use command::{ParameterChange, ParameterChanges, ParameterCommand};
-pub(crate) use parameter::set_without_history;
 pub use parameter::{Parameter, ParameterVersion};
+pub(crate) use parameter::{set_parameters, set_without_history};
 pub use rejection::ParameterRejection;
+pub use restores::{FormerCluster, ROUND_IDS, RestorePoint, lost_periods, restore_points};
+pub(crate) use restores::{end_of_skipped_ids, former_clusters, last_doubted_state_ms};
+pub use temporary_names::{TemporaryNames, temporary_names};
 
 /// The parameters that have been set, readable as a table.
 #[derive(Clone, Default)]

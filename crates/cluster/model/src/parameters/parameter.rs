@@ -3,10 +3,12 @@
 use serde::{Deserialize, Serialize};
 
 use super::Parameters;
-use crate::administrators::start_parameter_of;
 use crate::ids::NodeId;
-use crate::outcome::{Outcome, Rejection};
-use crate::partners::check_version;
+use crate::outcome::{Outcome, Rejection, check_version};
+use crate::parameter_names::{
+    ADMINISTRATOR_PASSWORD_AGE, ADMINISTRATOR_PASSWORDS_EXPIRE_SINCE, PARTNER_PASSWORD_AGE,
+    PARTNER_PASSWORDS_EXPIRE_SINCE, SIGN_ON_DAYS, SIGN_ONS_REQUIRED_SINCE,
+};
 use crate::state::State;
 use crate::{NoSuchParameter, NotAlone, ParameterChange, parameter_names};
 
@@ -108,7 +110,7 @@ impl Parameters {
 }
 
 /// Sets all parameters or none, and returns the version of the last one.
-pub(super) fn set_parameters(
+pub(crate) fn set_parameters(
     state: &mut State,
     changes: &[ParameterChange],
     changed_by: &str,
@@ -118,14 +120,10 @@ pub(super) fn set_parameters(
         check_parameter(state, change)?;
     }
     state.advance_clock(now_ms);
-    let was_isolated = state.is_isolated();
     let mut version = state.header.last_version;
     for change in changes {
         version = state.next_version();
         state.parameters.put(change, version, changed_by, now_ms);
-    }
-    if was_isolated && !state.is_isolated() {
-        crate::recovery::extend_lost_period(state);
     }
     Ok(Outcome::Version(version))
 }
@@ -150,4 +148,14 @@ fn check_parameter(state: &State, change: &ParameterChange) -> Result<(), Reject
 pub(crate) fn set_without_history(state: &mut State, name: &str, value: String, changed_by: &str, changed_ms: u64) {
     let row = Parameter { value, version: state.next_version(), changed_by: changed_by.to_owned(), changed_ms };
     state.parameters.rows.insert((name.to_owned(), None), row);
+}
+
+/// The parameter that holds the time at which this maximum age was switched on. `None` for other parameters.
+pub(crate) fn start_parameter_of(name: &str) -> Option<&'static str> {
+    match name {
+        ADMINISTRATOR_PASSWORD_AGE => Some(ADMINISTRATOR_PASSWORDS_EXPIRE_SINCE),
+        PARTNER_PASSWORD_AGE => Some(PARTNER_PASSWORDS_EXPIRE_SINCE),
+        SIGN_ON_DAYS => Some(SIGN_ONS_REQUIRED_SINCE),
+        _ => None,
+    }
 }

@@ -4,18 +4,16 @@ use super::Partners;
 use super::account::Account;
 use super::account_settings::{AccountSettings, StoredSetting};
 use super::group::changed_settings;
-use super::login_changes::forget_login;
+use super::login::address_of;
 use super::vacancies::note_vacancies;
 use crate::configuration::FollowUpEffect;
-use crate::files::{self, OwnedPath};
 use crate::names::AccountName;
-use crate::outcome::{Outcome, Rejection};
+use crate::outcome::{Outcome, Rejection, check_version};
 use crate::password::Password;
 use crate::state::State;
 use crate::{
-    AccountDisabled, AccountHasEvents, AccountHasQuarantine, AccountNamed, AccountNotEmpty, FormerAccount,
-    NoSuchAccount, PasswordMissing, PutAccount, SimilarAccount, administrators, configuration, legacy, queue, routes,
-    uploads,
+    AccountDisabled, AccountNamed, FormerAccount, NoSuchAccount, PasswordMissing, PutAccount, SimilarAccount,
+    administrators, configuration, legacy, routes,
 };
 
 impl Partners {
@@ -28,7 +26,7 @@ impl Partners {
     }
 }
 
-pub(super) fn put_account(state: &mut State, command: &PutAccount) -> Result<Outcome, Rejection> {
+pub(crate) fn put_account(state: &mut State, command: &PutAccount) -> Result<Outcome, Rejection> {
     let PutAccount { name, password, enabled, quota_bytes, quota_files, settings, expected_version, now_ms, .. } =
         command;
     let old = match &command.login {
@@ -95,7 +93,7 @@ pub(super) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
     }
     let (version, owner) = (account.version, account.owner().clone());
     let has_new_password = !command.is_same_password && old.is_some_and(|old| old.password != account.password);
-    let address = crate::grants::address_of(state, name);
+    let address = address_of(state, name);
     insert_account(state, account);
     let new_password_of = has_new_password.then(|| name.clone());
     FollowUpEffect::ReviewGrants { account: owner, new_password_of, former_address: address }.request(state);
@@ -157,50 +155,6 @@ pub(super) fn password_unless_keys_only(
     password.or_else(none).ok_or(Rejection::Partners(PasswordMissing))
 }
 
-pub(super) fn remove_account(state: &mut State, name: &AccountName) -> Result<Outcome, Rejection> {
-    if !state.partners.accounts.contains(name) {
-        return Err(NoSuchAccount { name: name.clone() }.into());
-    }
-    if state.files.usage(name).files > 0 {
-        return Err(AccountNotEmpty { name: name.clone() }.into());
-    }
-    let top = OwnedPath { owner: name.clone(), path: "".into() };
-    files::check_unshared(state, &top)?;
-    // Leftover ordered events would block those of a later account with this name, which cannot see them.
-    if let Some(event) = state.queue.index().ordered_event_of(name) {
-        return Err(AccountHasEvents { name: name.clone(), event }.into());
-    }
-    if legacy::has_limits(state) && state.files.has_quarantined_files(name) {
-        return Err(AccountHasQuarantine { name: name.clone() }.into());
-    }
-    if legacy::checks_references(state) {
-        let users = configuration::users_of_account(state, name);
-        if !users.is_empty() {
-            return Err(AccountNamed { name: name.clone(), by: users.to_string() }.into());
-        }
-    }
-    crate::grants::forget_account(state, name);
-    note_vacancies(state, name, None);
-    state.partners.accounts.remove(name);
-    uploads::drop_all_of(state, name);
-    state.files.drop_locks_within(&top);
-    state.files.drop_folders_of(name);
-    state.partners.login_names(name).iter().for_each(|login| forget_login(state, login));
-    state.administrators.take_from_delegates(name);
-    state.routes.remove_routes_of(name);
-    state.runs.forget_counters_of(name);
-    state.recovery.forget_counters_of(name);
-    state.expectations.remove_expectations_of(crate::ExpectationOwner::Account(name.clone()));
-    state.routes.leave_shared_routes(name);
-    state.queue.drop_lane_of(name);
-    queue::forget_keys_of(state, name);
-    state.transfers.drop_figures_of(name);
-    crate::guards::forget_series_of(state, name);
-    // Advance the clock, so that a new account with this name is newer than everything the removed account published.
-    state.header.clock_ms += 1;
-    Ok(Outcome::Done)
-}
-
 /// Rejects an account that was created after `since_ms`, so that older data is not handed to a new account with the same name.
 pub(crate) fn check_same_account(state: &State, name: &AccountName, since_ms: u64) -> Result<(), Rejection> {
     let is_younger =
@@ -228,9 +182,8 @@ fn insert_account(state: &mut State, account: Account) {
     }
 }
 
-pub(crate) fn check_version(expected: Option<u64>, actual: u64) -> Result<(), Rejection> {
-    match expected {
-        Some(expected) if expected != actual => Err(Rejection::VersionConflict { expected, actual }),
-        _ => Ok(()),
-    }
+/// Removes the account's row, and records the names that it gives up.
+pub(crate) fn vacate_account(state: &mut State, name: &AccountName) {
+    note_vacancies(state, name, None);
+    state.partners.accounts.remove(name);
 }

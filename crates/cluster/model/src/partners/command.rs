@@ -1,18 +1,9 @@
-//! The commands that concern partners' accounts, groups and logins, and the rule that applies each.
+//! The commands that concern partners' accounts, groups and logins. `apply` dispatches them.
 
 use serde::{Deserialize, Serialize};
 
-use super::account_changes::{put_account, remove_account};
-use super::directory_refusals::directory_answered;
-use super::group::{put_partner_group, remove_partner_group};
 use super::login::LoginOf;
-use super::login_changes::remove_login;
-use super::session::open_partner_session;
-use super::ssh::change_ssh_access;
-use crate::{
-    AccountName, GroupName, LoginSessionId, Outcome, Password, Rejection, SshAccessChange, SshKey, State,
-    StoredSetting, backlog,
-};
+use crate::{AccountName, GroupName, LoginSessionId, Password, SshAccessChange, SshKey, StoredSetting};
 
 /// A command that concerns partners' accounts, groups and logins.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,29 +54,6 @@ pub enum PartnerCommand {
         account: AccountName,
         name: AccountName,
     },
-}
-
-impl PartnerCommand {
-    pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
-        match self {
-            Self::PutAccount(command) => {
-                crate::reviews::restarting_clocks(state, &command.name, |state| put_account(state, command))
-            }
-            Self::StageAccounts { import, part, accounts, now_ms } => {
-                backlog::stage_part(state, *import, *part, accounts, *now_ms)
-            }
-            Self::RemoveAccount { name } => remove_account(state, name),
-            Self::RemoveLogin { account, name } => remove_login(state, account, name),
-            Self::PutPartnerGroup(command) => put_partner_group(state, command),
-            Self::RemovePartnerGroup { name, expected_version } => remove_partner_group(state, name, *expected_version),
-            Self::DirectoryAnswered { name, was_right, now_ms } => directory_answered(state, name, *was_right, *now_ms),
-            // Only valid inside `Attributed`, which writes to the audit log.
-            Self::ImportAccounts { .. } => Err(Rejection::NestedCommand),
-            Self::OpenPartnerSession(command) => open_partner_session(state, command),
-            Self::EndPartnerSession { id } => state.partners.end_session(*id),
-            Self::ChangeSshAccess { account, change, now_ms } => change_ssh_access(state, account, change, *now_ms),
-        }
-    }
 }
 
 /// Creates or updates an account or a further login. `None` keeps the current value.

@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 use super::account_settings::AccountSettings;
 use super::folder_rights::{FolderRule, Right, is_within};
 use crate::names::{AccountName, FilePath, GroupName};
-use crate::routes::matches_pattern;
 use crate::state::State;
+use crate::text::matches_pattern;
 
 /// The use that the partner makes of a folder. Persisted: variants are only added, at the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -44,7 +44,7 @@ impl Partners {
     }
 }
 
-pub(super) fn directory_answered(
+pub(crate) fn directory_answered(
     state: &mut State,
     name: &AccountName,
     was_right: bool,

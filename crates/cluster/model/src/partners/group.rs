@@ -5,17 +5,16 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::Partners;
-use super::account_changes::check_version;
 use super::account_settings::{SETTINGS_MAX_BYTES, StoredSetting, changed};
 use crate::configuration::FollowUpEffect;
 use crate::files::{self, Entry, Folder, OwnedPath, SharedFolder};
 use crate::named::is_default;
 use crate::names::{AccountName, GroupName};
-use crate::outcome::{Outcome, Rejection};
+use crate::outcome::{Outcome, Rejection, check_version};
 use crate::state::State;
 use crate::{
-    AccountSettingsTooLong, GroupInUse, GroupNamed, NoSuchAccount, NoSuchFolder, NoSuchGroup, NoSuchPartnerIntegration,
-    NoSuchScanner, ParentIsFile, PutPartnerGroup, configuration, legacy,
+    AccountSettingsTooLong, NoSuchAccount, NoSuchFolder, NoSuchGroup, NoSuchPartnerIntegration, NoSuchScanner,
+    ParentIsFile, PutPartnerGroup,
 };
 
 /// Settings and quotas that several accounts share.
@@ -33,6 +32,10 @@ pub struct PartnerGroup {
 }
 
 impl Partners {
+    pub(crate) fn remove_group(&mut self, name: &GroupName) {
+        self.groups.remove(name);
+    }
+
     /// The accounts that are in the group.
     pub fn accounts_in<'a>(&'a self, group: &'a GroupName) -> impl Iterator<Item = &'a AccountName> {
         self.accounts.in_group(group)
@@ -82,7 +85,7 @@ fn check_partner_integration(state: &State, setting: &StoredSetting) -> Result<(
     Err(NoSuchPartnerIntegration { kind: kind.to_owned(), name: name.clone() }.into())
 }
 
-pub(super) fn put_partner_group(state: &mut State, command: &PutPartnerGroup) -> Result<Outcome, Rejection> {
+pub(crate) fn put_partner_group(state: &mut State, command: &PutPartnerGroup) -> Result<Outcome, Rejection> {
     let PutPartnerGroup { name, settings, quota_bytes, quota_files, expected_version, now_ms } = command;
     let mut group = state.partners.groups.get(name).cloned().unwrap_or_default();
     check_version(*expected_version, group.version)?;
@@ -129,27 +132,4 @@ pub(crate) fn make_shared_folder(state: &mut State, shared: &SharedFolder) {
         let folder = Entry::Folder(Arc::new(Folder::new(files::keeping(state))));
         files::replace(state, &at, Some(folder));
     }
-}
-
-pub(super) fn remove_partner_group(
-    state: &mut State,
-    name: &GroupName,
-    expected_version: Option<u64>,
-) -> Result<Outcome, Rejection> {
-    let group = state.partners.groups.get(name).ok_or_else(|| NoSuchGroup { name: name.clone() })?;
-    check_version(expected_version, group.version)?;
-    if let Some(account) = state.partners.accounts_in(name).next() {
-        return Err(GroupInUse { name: name.clone(), account: account.clone() }.into());
-    }
-    state.routes.check_group_has_no_route(name)?;
-    if legacy::checks_references(state) {
-        let users = configuration::users_of_group(state, name);
-        if !users.is_empty() {
-            return Err(GroupNamed { name: name.clone(), by: users.to_string() }.into());
-        }
-    }
-    state.partners.groups.remove(name);
-    FollowUpEffect::TakeGroupFromDelegates(name.clone()).request(state);
-    state.expectations.remove_expectations_of(crate::ExpectationOwner::Group(name.clone()));
-    Ok(Outcome::Done)
 }

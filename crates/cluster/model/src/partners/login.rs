@@ -8,10 +8,10 @@ use super::account::Account;
 use super::account_settings::{AccountSettings, StoredSetting};
 use super::command::PutAccount;
 use super::folder_rights::{FolderRule, Right};
-use crate::names::AccountName;
-use crate::reviews::{self, LoginName, LoginUse};
+use crate::names::{AccountName, LoginName};
+use crate::protocol::Protocol;
+use crate::reviews::{self, LoginUse};
 use crate::state::State;
-use crate::transfers::Protocol;
 
 /// Marks a row as a further login of an account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -214,4 +214,9 @@ impl State {
         let account = if row.login.is_some() { self.partners.accounts.get(row.owner())? } else { row };
         Some(Login { row, account, state: self })
     }
+}
+
+/// The address of a login that is about to change, for `grants::cancel_links_to_former`.
+pub(crate) fn address_of(state: &State, login: &AccountName) -> Option<String> {
+    state.login(login)?.mail().map(str::to_owned)
 }

@@ -2,6 +2,7 @@
 
 use super::account::Account;
 use super::account_settings::StoredSetting;
+use super::login::address_of;
 use super::{LoginOf, Partners};
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
@@ -63,14 +64,14 @@ impl Partners {
     }
 
     /// The account's name, and those of its further logins.
-    pub(super) fn login_names(&self, account: &AccountName) -> Vec<AccountName> {
+    pub(crate) fn login_names(&self, account: &AccountName) -> Vec<AccountName> {
         let further = self.logins.belonging_to(account).map(|row| &row.name);
         std::iter::once(account).chain(further).cloned().collect()
     }
 }
 
 /// Drops everything that is stored under a login's name, so that a later login with that name inherits nothing.
-pub(super) fn forget_login(state: &mut State, name: &AccountName) {
+pub(crate) fn forget_login(state: &mut State, name: &AccountName) {
     state.partners.logins.remove(name);
     state.reviews.forget_partner_use(name);
     crate::migration::record_rest_of_import(state, name);
@@ -79,11 +80,11 @@ pub(super) fn forget_login(state: &mut State, name: &AccountName) {
     state.partners.forget_ssh_access_of(name);
 }
 
-pub(super) fn remove_login(state: &mut State, account: &AccountName, name: &AccountName) -> Result<Outcome, Rejection> {
+pub(crate) fn remove_login(state: &mut State, account: &AccountName, name: &AccountName) -> Result<Outcome, Rejection> {
     if state.partners.logins.get(name).is_none_or(|row| row.owner() != account) {
         return Err(NoSuchLogin { account: account.clone(), name: name.clone() }.into());
     }
-    let address = crate::grants::address_of(state, name);
+    let address = address_of(state, name);
     forget_login(state, name);
     crate::grants::review_logins(state, account, None);
     crate::grants::cancel_links_to_former(state, account, address);

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `account`, `account_changes` | accounts; adding, changing and removing them |
-//! | `account_import` | many new accounts in one step |
+//! | `account_import` | the new accounts of an import |
 //! | `account_settings`, `folder_rights` | settings, and how an account inherits them |
 //! | `declared_folders` | folders with a title, a direction and accepted names |
 //! | `login`, `login_changes` | the logins of an account; the rules for further ones |
@@ -45,38 +45,41 @@ pub(crate) mod snapshot;
 mod ssh;
 mod vacancies;
 
-use crate::apply::Correction;
-use crate::configuration::Mention;
+use crate::correction::Correction;
 use crate::indexed_table::IndexedTable;
+use crate::mention::Mention;
 use crate::names::{AccountName, GroupName};
 use crate::table::Table;
 
 pub use access::{Client, is_from};
 pub use account::{Account, Accounts};
-pub(crate) use account_changes::{check_same_account, check_version};
+pub(crate) use account_changes::{check_same_account, put_account, vacate_account};
 pub(crate) use account_changes::{note_contact_maker, note_makers};
 pub use account_import::with_accounts;
-pub(crate) use account_import::{add_imported, import_accounts};
 pub use account_settings::{
-    AccountSettings, StoredSetting, asks_for_code, asks_for_code_after_key, is_code_required, scanner_of,
+    AccountSettings, Flow, LinkPolicy, StoredSetting, UnroutedFiles, asks_for_code, asks_for_code_after_key,
+    is_code_required, scanner_of,
 };
 pub use aliases::composed_alias;
 pub use command::{NewAccount, OpenPartnerSession, PartnerCommand, PutAccount, PutPartnerGroup};
 pub use declared_folders::{DeclaredFolder, FolderDirection, PartnerFolder, folders_of};
 pub(crate) use delegate_locks::note_delegate_lock;
 pub use directory_refusals::DirectoryRefusals;
+pub(crate) use directory_refusals::directory_answered;
 pub(crate) use folder_rights::in_words;
 pub use folder_rights::{FolderRights, FolderRule, Right};
 pub use group::PartnerGroup;
-pub(crate) use group::{check_shared_folder, make_shared_folder};
+pub(crate) use group::{check_shared_folder, make_shared_folder, put_partner_group};
 pub use login::{Login, LoginKind, LoginOf};
 pub use login_changes::LOGINS_MAX;
+pub(crate) use login_changes::{forget_login, remove_login};
 pub use receivers::{ReceiverError, ReceiverKey};
 pub use rejection::PartnerRejection;
 pub use second_factor::PartnerFactor;
+pub(crate) use session::open_partner_session;
 pub use session::{PartnerSession, PartnerSessions};
-pub(crate) use ssh::action_for_access;
 pub use ssh::{SshAccessChange, SshKey};
+pub(crate) use ssh::{change_ssh_access, repeats_key};
 
 /// The partners' accounts, groups, keys and sessions.
 #[derive(Clone, Default)]

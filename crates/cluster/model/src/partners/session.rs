@@ -5,14 +5,13 @@ use std::ops::Deref;
 use serde::{Deserialize, Serialize};
 
 use super::Partners;
-use super::account_changes::check_version;
 use crate::administrators::{LoginSessionId, SESSIONS_MAX, USER_AGENT_MAX_BYTES};
-use crate::audit::{shortened, shortened_to};
 use crate::names::AccountName;
 use crate::ordered_map::OrderedSet;
-use crate::outcome::{Outcome, Rejection};
+use crate::outcome::{Outcome, Rejection, check_version};
 use crate::state::State;
 use crate::table::Table;
+use crate::text::{shortened, shortened_to};
 use crate::{AccountDisabled, NoSuchAccount, NoSuchLoginSession, OpenPartnerSession};
 
 /// A partner's login session. It lasts until it expires, the partner logs out, the password changes, or the login or its account is disabled.
@@ -88,7 +87,7 @@ impl Deref for PartnerSessions {
 }
 
 impl Partners {
-    pub(super) fn end_session(&mut self, id: LoginSessionId) -> Result<Outcome, Rejection> {
+    pub(crate) fn end_session(&mut self, id: LoginSessionId) -> Result<Outcome, Rejection> {
         self.sessions.remove(id).map(|()| Outcome::Done).ok_or(Rejection::Administrators(NoSuchLoginSession { id }))
     }
 
@@ -109,7 +108,7 @@ impl Partners {
     }
 }
 
-pub(super) fn open_partner_session(state: &mut State, command: &OpenPartnerSession) -> Result<Outcome, Rejection> {
+pub(crate) fn open_partner_session(state: &mut State, command: &OpenPartnerSession) -> Result<Outcome, Rejection> {
     let OpenPartnerSession { id, account, account_version, expires_ms, remote, user_agent, now_ms } = command;
     let login = state.login(account).ok_or_else(|| NoSuchAccount { name: account.clone() })?;
     if !login.is_enabled() {

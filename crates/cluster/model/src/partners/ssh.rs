@@ -3,13 +3,13 @@
 use serde::{Deserialize, Serialize};
 
 use super::Partners;
-use crate::audit::{AuditAction, audit_action};
+use crate::command::Command;
 use crate::ids::Sha256;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::sealed::Sealed;
 use crate::state::State;
-use crate::{NoSuchAccount, NoSuchSshKey, SshKeyTooLong, TooManySshKeys};
+use crate::{ChangeSshAccess, NoSuchAccount, NoSuchSshKey, SshKeyTooLong, TooManySshKeys};
 
 /// The maximum number of public keys per account.
 pub(crate) const SSH_KEYS_MAX: usize = 100;
@@ -99,7 +99,7 @@ impl Partners {
     }
 }
 
-pub(super) fn change_ssh_access(
+pub(crate) fn change_ssh_access(
     state: &mut State,
     account: &AccountName,
     change: &SshAccessChange,
@@ -134,19 +134,11 @@ fn put_ssh_key(state: &mut State, account: &AccountName, key: &SshKey, now_ms: u
     Ok(Outcome::Done)
 }
 
-/// Describes a user's change for the audit log.
-pub(crate) fn action_for_access(account: &AccountName, change: &SshAccessChange) -> Option<AuditAction> {
-    match change {
-        SshAccessChange::PutKey(key) => audit_action("ssh-key.put", format!("{} of {account}", key.fingerprint)),
-        SshAccessChange::RemoveKey { fingerprint } => {
-            audit_action("ssh-key.remove", format!("{fingerprint} of {account}"))
-        }
-        SshAccessChange::EnrolFactor { .. } => audit_action("partner-factor.enrol", account),
-        SshAccessChange::SpendCode { .. } => audit_action("partner-factor.confirm", account),
-        SshAccessChange::RemoveFactor => audit_action("partner-factor.remove", account),
-        SshAccessChange::SwitchOnFactor { .. } => audit_action("partner-factor.switch-on", account),
-        SshAccessChange::SetRecoveryCodes { .. } => audit_action("partner-factor.renew-codes", account),
-        SshAccessChange::SpendRecoveryCode { .. } => audit_action("partner-factor.recover", account),
-        SshAccessChange::SealFactor { .. } => None,
-    }
+/// Whether the command adds an SSH key that the account already has, with the same settings and from the same author.
+pub(crate) fn repeats_key(state: &State, command: &Command) -> bool {
+    let Command::Partners(ChangeSshAccess { account, change: SshAccessChange::PutKey(key), .. }) = command else {
+        return false;
+    };
+    let is_same = |old: &SshKey| *old == SshKey { added_ms: old.added_ms, used_ms: old.used_ms, ..key.clone() };
+    state.partners.ssh_keys().get(&(account.clone(), key.fingerprint.clone())).is_some_and(is_same)
 }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Partners;
 use super::account::Account;
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::formats::Feature;
 use crate::legacy;
 use crate::names::AccountName;
@@ -108,7 +108,7 @@ pub(super) fn note_vacancies(state: &mut State, name: &AccountName, next: Option
     let kept = next.map(Account::receiver_hashes).unwrap_or_default();
     let held = former.receiver_hashes();
     let identity = former.identity();
-    if crate::gate::is_active(state) {
+    if legacy::has_gate(state) {
         for hash in kept.difference(&held) {
             note_successor(state, *hash, identity);
         }

@@ -1,15 +1,8 @@
-//! The commands that concern events and lanes, and the rule that applies each.
+//! The commands that concern events and lanes. `apply` dispatches them.
 
 use serde::{Deserialize, Serialize};
 
-use super::leases::{begin_step, claim, complete, renew_leases};
-use super::operations::{change_events, set_lane};
-use super::publish::publish_events;
-use super::resubmission::resubmit_transfer;
-use crate::{
-    AccountName, EventId, LaneName, NewEvent, NodeId, Outcome, Rejection, SessionId, State, Step, Transfer, TransferId,
-    WorkResult,
-};
+use crate::{AccountName, EventId, LaneName, NewEvent, NodeId, SessionId, Step, Transfer, TransferId, WorkResult};
 
 /// A command that concerns events and lanes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,39 +41,6 @@ pub enum QueueCommand {
         node: NodeId,
         now_ms: u64,
     },
-}
-
-impl QueueCommand {
-    pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
-        match self {
-            Self::Claim { node, session, count, steal_after_ms, now_ms } => {
-                claim(state, *node, *session, *count, *steal_after_ms, *now_ms)
-            }
-            Self::BeginStep { event, attempt, node, session, step, now_ms } => {
-                begin_step(state, (*event, *attempt, *node, *session), *step, *now_ms)
-            }
-            Self::RenewLeases { node, session, leases, now_ms } => {
-                renew_leases(state, *node, *session, leases, *now_ms)
-            }
-            Self::Complete { node, session, results, now_ms } => complete(state, *node, *session, results, *now_ms),
-            Self::PublishEvents { account, node, events, now_ms } => {
-                publish_events(state, account, *node, events, *now_ms)
-            }
-            Self::ChangeEvents { events, action, now_ms } => change_events(state, events, action, None, *now_ms),
-            Self::SetLane { lane, weight, is_paused, now_ms } => set_lane(state, lane, *weight, *is_paused, *now_ms),
-            Self::ResubmitTransfer { transfer, archived, recorded, node, now_ms } => {
-                let recorded = recorded.as_deref().filter(|row| {
-                    row.id == *transfer
-                        && state.transfer(row.id).is_none()
-                        && !state.history.is_erased_at(&row.account, row.stored_ms)
-                });
-                match archived.as_slice() {
-                    [] => resubmit_transfer(state, (*transfer, recorded), *node, *now_ms),
-                    numbers => crate::file_archive::resend(state, (*transfer, recorded), numbers, *node, *now_ms),
-                }
-            }
-        }
-    }
 }
 
 /// An operator's verdict on a step whose outcome is unknown.

@@ -7,9 +7,9 @@ use std::ops::Bound;
 use serde::{Deserialize, Serialize};
 
 use super::Queue;
-use crate::apply::CLOCK_TOLERANCE_MS;
 use crate::backlog::{self, Job};
 use crate::ids::EventId;
+use crate::limits::CLOCK_TOLERANCE_MS;
 use crate::names::{AccountName, EventKey};
 use crate::parameters::Parameters;
 use crate::state::State;

@@ -77,7 +77,7 @@ pub(super) fn lose_lease(state: &mut State, id: EventId, loss: LeaseLoss) {
     }
     if let Some(step) = event.doubtful_step() {
         let cause = match loss {
-            LeaseLoss::ProcessDied if gate::is_active(state) => {
+            LeaseLoss::ProcessDied if legacy::has_gate(state) => {
                 "that node has stopped or does not answer; if it is only silent, the step may still take effect"
             }
             _ => loss.in_words(),

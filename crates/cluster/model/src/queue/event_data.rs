@@ -4,10 +4,10 @@ use std::ops::Bound;
 
 use super::Queue;
 use super::event::{EventRecord, EventsByKey, ReencryptedData, Subject};
-use super::payload::Payload;
 use crate::encryption::REENCRYPTED_EVENTS_MAX;
 use crate::ids::EventId;
 use crate::outcome::Rejection;
+use crate::payload::Payload;
 use crate::state::State;
 
 impl Queue {

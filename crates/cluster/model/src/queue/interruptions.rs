@@ -3,10 +3,11 @@
 
 use super::ends::give_up;
 use super::event::{EventOptions, EventRecord, EventState};
-use super::work::{StepReport, StepResult, WorkResult};
+use super::work::WorkResult;
 use crate::formats::Feature;
 use crate::parameter_names;
 use crate::state::State;
+use crate::step_report::{StepReport, StepResult};
 
 /// Each repetition of a mail may arrive. It still survives a few elections even if `EventQueue.maxRetryCount` is 0.
 const REPETITIONS_MIN: u64 = 5;

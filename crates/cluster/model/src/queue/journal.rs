@@ -6,10 +6,10 @@ use std::ops::Bound;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::event::{EventTable, EventsByKey, KeyedByEvent, OptionWithKey, Run};
-use super::payload::{Payload, StoredBytes};
 use crate::ids::EventId;
 use crate::interned::Shared;
 use crate::names::{AccountName, KindName};
+use crate::payload::{Payload, StoredBytes};
 use crate::state::State;
 
 /// How an event ended.

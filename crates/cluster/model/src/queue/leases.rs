@@ -6,7 +6,7 @@ use super::ends::{bury_event, fail_event, finish_event, finish_plain_events, let
 use super::event::{EventRecord, EventState, FileSubject, Lease, Run};
 use super::index::choose;
 use super::journal::EventEnd;
-use super::work::{StepReport, StepResult, WorkEnd, WorkResult};
+use super::work::{WorkEnd, WorkResult};
 use crate::backlog::{self, Job};
 use crate::files::{self, Arrival, Entry, FileRecord, NUMBERED_MAX, WayIn, free_number};
 use crate::ids::{EventId, NodeId, SessionId, TransferId, WorkerId};
@@ -14,6 +14,7 @@ use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
 use crate::routes::{Routing, Step};
 use crate::state::State;
+use crate::step_report::{StepReport, StepResult};
 use crate::transfers::{self, NameBound, TransferState};
 use crate::{NameTaken, NoFile, PublishFile, StaleLease, gate, legacy, parameter_names, partners, runs};
 
@@ -46,7 +47,7 @@ impl Queue {
     }
 }
 
-pub(super) fn claim(
+pub(crate) fn claim(
     state: &mut State,
     node: NodeId,
     session: SessionId,
@@ -90,7 +91,7 @@ pub(super) fn claim(
     Ok(Outcome::Claimed { leases, more: state.queue.ready_count() > 0 })
 }
 
-pub(super) fn begin_step(
+pub(crate) fn begin_step(
     state: &mut State,
     (event, attempt, node, session): (EventId, u32, NodeId, SessionId),
     step: u32,
@@ -104,7 +105,7 @@ pub(super) fn begin_step(
         Err(stopped) => return Ok(stopped),
     }
     // The mark of an earlier step that must not be repeated has to stay.
-    if run.route.steps.get(step as usize).is_some_and(Step::is_idempotent) && gate::is_active(state) {
+    if run.route.steps.get(step as usize).is_some_and(Step::is_idempotent) && legacy::has_gate(state) {
         return Ok(Outcome::Done);
     }
     state.queue.set_event_state(event, |row| {
@@ -115,7 +116,7 @@ pub(super) fn begin_step(
     Ok(Outcome::Done)
 }
 
-pub(super) fn renew_leases(
+pub(crate) fn renew_leases(
     state: &mut State,
     node: NodeId,
     session: SessionId,
@@ -182,7 +183,7 @@ pub(crate) fn publish_file(state: &mut State, command: &PublishFile) -> Result<O
             Some(Ok(permit)) => permit.deliver(state, row),
             Some(Err(stopped)) => return Ok(stopped),
             // A repeated proposal must not bring back a file that the receiver has removed.
-            None if gate::is_active(state) => return Ok(Outcome::Done),
+            None if legacy::has_gate(state) => return Ok(Outcome::Done),
             None => {}
         }
         place_published(state, row, file, command, &place);
@@ -285,7 +286,7 @@ fn was_published_after(
     }
 }
 
-pub(super) fn complete(
+pub(crate) fn complete(
     state: &mut State,
     node: NodeId,
     session: SessionId,

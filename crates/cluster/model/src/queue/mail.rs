@@ -10,8 +10,6 @@ use crate::names::{AccountName, KindPattern, LaneName};
 use crate::routes::Route;
 use crate::state::State;
 
-/// The kinds of mail that report trouble, and that nothing queues again later.
-const ALARMS: [&str; 2] = [crate::Expectation::MAIL_KIND, "file.held"];
 /// The room for alarms beyond the queue's limits: one for each of 10,000 partners.
 const ALARM_EVENTS: u64 = 10_000;
 const ALARM_BYTES: u64 = ALARM_EVENTS * 256;
@@ -23,6 +21,8 @@ pub(crate) struct MailKind {
     pub(crate) kind: &'static str,
     /// Mail has its own lane, because the account's lane may be the cause of the trouble that it reports.
     pub(crate) lane: &'static str,
+    /// Whether the mail reports trouble, and nothing queues it again later.
+    pub(crate) is_alarm: bool,
 }
 
 /// A full queue does not hold back the state, which is needed most at such a time. The caller then records why there is no mail.
@@ -37,7 +37,7 @@ pub(crate) fn queue_mail(
     let kind = KindPattern::parse(mail.kind).map_err(FailureText::of)?;
     let lane = LaneName::parse(mail.lane).map_err(FailureText::of)?;
     let mut bounds = state.parameters.queue_bounds();
-    if ALARMS.contains(&mail.kind) && state.formats().has(crate::Feature::BalancedDays) {
+    if mail.is_alarm && state.formats().has(crate::Feature::BalancedDays) {
         bounds.events = bounds.events.saturating_add(ALARM_EVENTS);
         bounds.bytes = bounds.bytes.saturating_add(ALARM_BYTES);
     }

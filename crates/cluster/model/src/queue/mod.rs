@@ -3,15 +3,16 @@
 //! | file | subject |
 //! |---|---|
 //! | `command`, `rejection` | the commands, and why they are rejected |
-//! | `event`, `new_event`, `payload` | events and their data |
+//! | `event`, `new_event` | events and their data |
 //! | `index` | which events are ready, waiting or leased; scheduling; statistics |
 //! | `lane` | lanes |
 //! | `publish`, `deduplication`, `journal` | new events, their idempotency keys, and the journal |
 //! | `work`, `leases`, `timers` | work on events: granting, renewing and ending leases |
 //! | `ends`, `delay`, `interruptions` | completed, failed, lost and interrupted work |
-//! | `operations`, `resubmission` | operator actions on events and lanes; running a file's route again |
+//! | `operations` | operator actions on events and lanes |
 //! | `mail` | events that send the cluster's own mail |
 //! | `event_data` | moving the data of events to another key |
+//! | `site_lines` | the events that wait for a site |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod command;
@@ -28,20 +29,22 @@ mod leases;
 mod mail;
 mod new_event;
 mod operations;
-mod payload;
 mod publish;
 mod rejection;
-mod resubmission;
+mod site_lines;
 pub(crate) mod snapshot;
 mod timers;
 mod work;
 
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::ids::{EventId, LaneId};
 use crate::names::{AccountName, EventKey, LaneName};
 use crate::ordered_map::OrderedMap;
 use crate::table::Table;
+use timers::redate_event;
 
+pub use crate::payload::{Payload, PayloadFile, WeakPayload};
+pub use crate::step_report::{StepReport, StepResult};
 pub use command::{EventAction, QueueCommand, ResolveAnswer};
 pub use deduplication::{RememberedKey, remembers_keys_for_ms};
 pub(crate) use deduplication::{forget_keys, forget_keys_of};
@@ -61,15 +64,18 @@ pub(crate) use journal::drop_journal_entries;
 pub use journal::{EventEnd, Journal, JournalEntry, JournalHeader};
 pub(crate) use lane::lane_or_new;
 pub use lane::{Lane, LaneCounts, LaneTotals, Priority};
-pub(crate) use leases::{MAX_REPORTS, came_after, keep_reports, publish_file, record_reports, take_result};
+pub(crate) use leases::{
+    MAX_REPORTS, begin_step, came_after, claim, complete, keep_reports, publish_file, record_reports, renew_leases,
+    take_result,
+};
 pub(crate) use mail::{MailKind, queue_mail};
 pub use new_event::NewEvent;
-pub(crate) use operations::{change_events, revive_event};
-pub use payload::{Payload, PayloadFile, WeakPayload};
-pub(crate) use publish::{add_event, announce, announce_file};
+pub(crate) use operations::{change_events, revive_event, set_lane};
+pub(crate) use publish::{add_event, announce, announce_file, publish_events};
 pub use rejection::QueueRejection;
+pub use site_lines::SiteWait;
 pub(crate) use timers::{expire_events, run_timers};
-pub use work::{StepReport, StepResult, WorkEnd, WorkItem, WorkResult};
+pub use work::{WorkEnd, WorkItem, WorkResult};
 
 /// The events, their lanes and the journal.
 #[derive(Clone, Default)]
@@ -128,7 +134,7 @@ impl Queue {
     pub(crate) fn redate(&mut self, by: Correction) {
         for event in self.events.clone().values() {
             let mut changed = event.clone();
-            by.redate_event(&mut changed);
+            redate_event(&mut changed, by);
             if changed != *event {
                 self.set_event_state(event.id, |event| *event = changed);
             }

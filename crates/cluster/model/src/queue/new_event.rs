@@ -4,8 +4,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::event::OptionWithKey;
 use super::lane::Priority;
-use super::payload::{Payload, StoredBytes};
 use crate::names::{EventKey, KindName};
+use crate::payload::{Payload, StoredBytes};
 
 /// An event that an application publishes.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,7 +6,7 @@ use super::ends::finish_event;
 use super::event::{EventRecord, EventState};
 use super::journal::EventEnd;
 use super::lane::{Lane, lane_or_new};
-use crate::audit::Author;
+use crate::author::Author;
 use crate::holds;
 use crate::ids::EventId;
 use crate::names::LaneName;
@@ -46,7 +46,7 @@ pub(crate) fn change_events(
     let mut ended_files = 0;
     let is_delivery = |id: &EventId| state.queue.events.get(id).is_some_and(|event| event.delivery().is_some());
     let deliveries: Vec<bool> = events.iter().map(is_delivery).collect();
-    let is_release = matches!(action, EventAction::Release(_)) && gate::is_active(state);
+    let is_release = matches!(action, EventAction::Release(_)) && legacy::has_gate(state);
     let held: Vec<bool> = events.iter().map(|id| is_release && state.runs.hold(*id).is_some()).collect();
     for (position, id) in events.iter().enumerate() {
         // The delivery has ended or was released with an event that came earlier in the list.
@@ -210,7 +210,7 @@ fn only_for_these(steps: &[Step]) -> Arc<Route> {
     Arc::new(Route { steps: steps.to_vec(), ..Route::default() })
 }
 
-pub(super) fn set_lane(
+pub(crate) fn set_lane(
     state: &mut State,
     name: &LaneName,
     weight: Option<u32>,

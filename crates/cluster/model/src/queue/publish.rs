@@ -75,7 +75,7 @@ impl Queue {
     }
 }
 
-pub(super) fn publish_events(
+pub(crate) fn publish_events(
     state: &mut State,
     account: &AccountName,
     node: NodeId,

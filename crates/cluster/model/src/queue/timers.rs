@@ -1,9 +1,10 @@
 //! The effects of time on events: expiry, the end of a wait, and the end of a lease.
 
-use super::Queue;
 use super::ends::{LeaseLoss, finish_event, lose_lease};
 use super::event::EventState;
 use super::journal::EventEnd;
+use super::{EventRecord, Queue};
+use crate::correction::Correction;
 use crate::ids::EventId;
 use crate::state::State;
 
@@ -78,4 +79,35 @@ pub(super) fn next_waking_ms(state: &State) -> Option<u64> {
     let may_be_ahead = state.may_clock_be_ahead();
     let mut waiting = state.queue.index.waiting.iter().take(DUE_MAX);
     waiting.find(|(_, id)| !(may_be_ahead && has_chosen_start(state, *id))).map(|(at, _)| *at)
+}
+
+pub(crate) fn redate_event(event: &mut EventRecord, by: Correction) {
+    // Before the first attempt, only an application can make an event without a file wait, and it may have meant that very time.
+    let mut is_own_delay = event.attempt > 0 || event.file().is_some();
+    if by.is_forward() {
+        // A step that waits without a failure checks again, by the true time.
+        is_own_delay &= by.covers(event.created_ms) && (event.attempt == 0 || event.failures > 0);
+    }
+    by.redate(&mut event.created_ms);
+    if event.site_wait().is_some() {
+        event.change_site_wait(|wait| wait.iter_mut().for_each(|wait| by.redate(&mut wait.since_ms)));
+    }
+    for report in event.options.iter_mut().flat_map(|options| &mut options.steps) {
+        by.redate(&mut report.started_ms);
+    }
+    match &mut event.state {
+        EventState::Waiting { not_before_ms } if is_own_delay => by.shift(not_before_ms),
+        EventState::Waiting { .. } => {}
+        EventState::Leased(lease) => {
+            by.redate(&mut lease.granted_ms);
+            by.shift(&mut lease.expires_ms);
+        }
+        EventState::Blocked { since_ms, not_before_ms } => {
+            by.redate_with(since_ms, is_own_delay.then_some(not_before_ms));
+        }
+        EventState::Ready { since_ms }
+        | EventState::Held { since_ms }
+        | EventState::Dead { since_ms, .. }
+        | EventState::OutcomeUnknown { since_ms, .. } => by.redate(since_ms),
+    }
 }

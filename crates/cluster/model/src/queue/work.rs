@@ -6,33 +6,14 @@ use serde::{Deserialize, Serialize};
 
 use super::Queue;
 use super::event::{EventRecord, EventState, Lease};
-use crate::ids::{EventId, NodeId, WorkerId};
+use crate::ids::{EventId, WorkerId};
+use crate::step_report::StepReport;
 
 /// The event and lease that a worker needs for a run. The pool builds the item from the event's row, without copying the row.
 #[derive(Clone, Debug)]
 pub struct WorkItem {
     pub event: Arc<EventRecord>,
     pub lease: Lease,
-}
-
-/// One run of one step.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct StepReport {
-    pub step: u32,
-    pub kind: String,
-    pub attempt: u32,
-    pub node: NodeId,
-    pub worker: WorkerId,
-    pub started_ms: u64,
-    pub duration_us: u64,
-    pub result: StepResult,
-}
-
-/// The outcome of a step.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum StepResult {
-    Succeeded { detail: String },
-    Failed { message: String },
 }
 
 /// How a worker's run of an event ended.

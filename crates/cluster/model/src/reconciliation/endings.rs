@@ -61,7 +61,7 @@ pub(crate) fn note_run_state(
     let affected = if event.file().is_some() { Affected::RunAndWaiting(id) } else { work_of(&event) };
     let files = match phase {
         WorkPhase::Held => holds::transfers_held_by(state, &event),
-        _ => holds::transfers_of_run(state, &event),
+        _ => transfers::transfers_of_run(state, &event),
     };
     record(state, vec![(files, FactKind::status(affected, phase, reason.unwrap_or_default()))]);
 }
@@ -74,7 +74,7 @@ fn note_retry(state: &mut State, id: EventId, reason: &str) {
     if delivers && !is_known && matches!(event.state, EventState::Waiting { .. }) {
         let text = format!("the delivery is not finished; an attempt has reported: {reason}");
         let fact = FactKind::status(one_step(event, event.next_step), WorkPhase::Retrying, &text);
-        let files = holds::transfers_of_run(state, event);
+        let files = transfers::transfers_of_run(state, event);
         record(state, vec![(files, fact)]);
     }
 }
@@ -168,7 +168,7 @@ fn known_paths(row: &Transfer) -> impl Iterator<Item = &FilePath> {
 fn remaining_names(state: &State, event: &EventRecord) -> BTreeMap<TransferId, Vec<FilePath>> {
     let mut paths: Vec<_> = state.runs.originals(event).into_iter().map(|one| one.path).collect();
     paths.extend(state.runs.work_files(event).into_iter().map(|one| one.file.path));
-    let rows = holds::transfers_of_run(state, event).into_iter().filter_map(|file| state.transfer(file));
+    let rows = transfers::transfers_of_run(state, event).into_iter().filter_map(|file| state.transfer(file));
     paths.extend(rows.flat_map(known_paths).cloned());
     paths.sort_unstable();
     paths.dedup();

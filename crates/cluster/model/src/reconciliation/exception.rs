@@ -5,7 +5,7 @@ use super::fact::{ClosureKind, Decider, Occasion, WorkPhase};
 use super::obligation::{Discharge, Obligation};
 use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath};
-use crate::runs::NamedValues;
+use crate::routes::NamedValues;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Exception {

@@ -8,7 +8,8 @@ use super::addressee::Addressee;
 use super::equation::SumKey;
 use crate::ids::{EventId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
-use crate::queue::StepReport;
+use crate::step_report::StepReport;
+use crate::text::shortened_to;
 use crate::transfers::DeliveryId;
 
 const REASON_BYTES_MAX: usize = 600;
@@ -221,5 +222,5 @@ impl ClosureKind {
 }
 
 pub(super) fn bounded(text: &str) -> String {
-    crate::audit::shortened_to(text.trim().replace(char::is_control, " "), REASON_BYTES_MAX)
+    shortened_to(text.trim().replace(char::is_control, " "), REASON_BYTES_MAX)
 }

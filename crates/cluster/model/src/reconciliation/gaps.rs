@@ -136,7 +136,7 @@ pub fn record_gaps(state: &State, scope: &ReconciliationScope, now_ms: u64) -> V
             gaps.push(RecordGap::new(flaw.into(), period.first_ms, period.last_ms));
         }
     }
-    for (from_ms, until_ms) in transfers::restore_gaps_ms(state) {
+    for (from_ms, until_ms) in crate::recovery::restore_gaps_ms(state) {
         gaps.push(RecordGap::new(Kind::Recovery, from_ms, until_ms));
     }
     if !state.formats().has(Feature::BalancedDays) || has_old_open_file(state, scope) {

@@ -10,10 +10,11 @@ use super::recording::{is_recording, record};
 use super::side_files::{SideFile, note_side_files};
 use crate::gate;
 use crate::ids::TransferId;
-use crate::queue::{EventRecord, StepResult, WorkEnd, WorkResult};
+use crate::queue::{EventRecord, WorkEnd, WorkResult};
 use crate::routes::Step;
 use crate::runs::{DeliveryState, WorkFile};
 use crate::state::State;
+use crate::step_report::StepResult;
 use crate::transfers::{self, DeliveryId};
 
 /// A step that delivers, with the files of its run.

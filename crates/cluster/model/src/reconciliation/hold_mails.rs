@@ -3,8 +3,9 @@
 use super::fact::{FactKind, HoldMail};
 use super::recording::record;
 use crate::formats::Feature;
-use crate::queue::{EventRecord, StepReport, StepResult};
+use crate::queue::EventRecord;
 use crate::state::State;
+use crate::step_report::{StepReport, StepResult};
 use crate::transfers::Transfer;
 use crate::{holds, outcomes};
 

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::addressee::Addressee;
 use super::fact::{Affected, ClosureKind, DeliveryPlan, Fact, FactKind, Handover, Occasion};
-use crate::queue::StepResult;
+use crate::step_report::StepResult;
 use crate::transfers::{NameScope, Transfer, TransferState};
 
 /// The kinds of step whose deliveries left no record of their own.

@@ -35,7 +35,7 @@ pub(super) struct LaterRuns<'a>(Vec<(&'a Route, Vec<Addressee>)>);
 
 impl<'a> LaterRuns<'a> {
     pub(super) fn of(state: &'a State, account: &'a AccountName) -> Self {
-        let is_old = || crate::migration::is_flow_old(state, account);
+        let is_old = || routes::is_flow_old(state, account);
         let with_destinations = |route: &'a Route| {
             let selects = |index: &usize| matches!(route.steps[*index].kind(), "select" | "wait-for");
             let first = (0..route.steps.len()).find(selects).filter(|_| route.passes_on() || !is_old())?;

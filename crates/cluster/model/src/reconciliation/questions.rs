@@ -16,7 +16,8 @@ pub fn may_ask_again(state: &State, event: &EventRecord) -> bool {
         Some(row) => has_settled_doubt(row.facts(), event.id),
         None => event.attempt > 1,
     };
-    (is_follow_up && event.attempt > 1) || crate::holds::transfers_of_run(state, event).into_iter().any(was_asked_about)
+    (is_follow_up && event.attempt > 1)
+        || crate::transfers::transfers_of_run(state, event).into_iter().any(was_asked_about)
 }
 
 fn has_settled_doubt(facts: &[Fact], event: EventId) -> bool {

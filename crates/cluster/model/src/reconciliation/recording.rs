@@ -5,16 +5,16 @@ use super::fact::{Affected, ClosureKind, Decider, Fact, FactKind, WorkPhase, bou
 use super::late_receipts::{NO_RUN, vouched_arrival};
 use super::ledger::FileLedger;
 use super::obligation::Obligation;
-use crate::apply::Correction;
-use crate::audit::Author;
+use crate::ChangeEvents;
+use crate::author::{Author, approvers_in};
 use crate::command::Command;
+use crate::correction::Correction;
 use crate::formats::Feature;
 use crate::history::{self, RecordFlaw};
 use crate::ids::TransferId;
 use crate::queue::EventAction;
 use crate::state::State;
 use crate::transfers::{self, NameScope, Transfer, TransferNote};
-use crate::{ChangeEvents, approvals};
 
 /// Each change hashes the whole row, so a file that a schedule sends for ever must not grow for ever.
 const FACTS_MAX: usize = 1024;
@@ -31,7 +31,7 @@ pub(crate) struct Authorship {
 }
 
 pub(super) fn is_recording(state: &State) -> bool {
-    !state.gate.is_bypassed && state.formats().has(Feature::BalancedDays)
+    !state.bypasses_gate && state.formats().has(Feature::BalancedDays)
 }
 
 /// Names the author in all facts that `apply` records.
@@ -49,7 +49,7 @@ pub(crate) fn with_author<R>(
         }) => bounded(&request.comment),
         _ => String::new(),
     };
-    let approved_by = approvals::approvers_in(by.1).map(str::to_owned);
+    let approved_by = approvers_in(by.1).map(str::to_owned);
     let decider = Decider { by: by.0.who.clone(), approved_by, comment };
     let is_rejection = matches!(command, Command::Queue(ChangeEvents { action: EventAction::Reject(_), .. }));
     let former = state.transfers.author.replace(Box::new(Authorship { decider, is_rejection }));

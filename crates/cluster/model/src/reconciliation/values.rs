@@ -11,8 +11,8 @@ use super::recording::{is_recording, record};
 use crate::ids::TransferId;
 use crate::names::AccountName;
 use crate::queue::EventRecord;
-use crate::routes::{ActionKind, Step};
-use crate::runs::{NamedValues, RunValues};
+use crate::routes::{ActionKind, NamedValues, Step};
+use crate::runs::RunValues;
 use crate::state::State;
 use crate::transfers::Transfer;
 

@@ -1,11 +1,12 @@
 //! The answer of each subject to a recovery: what may have happened since, which numbers may be used up, and what a person must be told.
 
-use super::lost_period::{guarded_routes, guards_doubt};
+use super::lost_period::guards_doubt;
 use super::numbers::{skip_ids, skipped_id};
 use super::pending_steps::{unsafe_steps, waits_after_restore};
 use super::report::{Effect, RecoveryReport};
 use super::routine::Gap;
 use crate::queue::{EventRecord, EventState};
+use crate::routes::guarded_routes;
 use crate::state::State;
 use crate::table::Table;
 
@@ -62,6 +63,7 @@ answers! {
     backlog: unchanged,
     limits: unchanged,
     is_repaired: unchanged,
+    bypasses_gate: unchanged,
 }
 
 fn unchanged(_: &mut State, _: &Gap, _: &mut RecoveryReport) {}

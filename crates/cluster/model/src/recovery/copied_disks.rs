@@ -13,6 +13,7 @@ use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::parameter_names::COPIED_DISKS;
 use crate::state::State;
+use crate::text::in_utc;
 
 /// The author of the commands that prepare the recovery. No administrator can have this name.
 pub const COPIES_AUTHOR: &str = "copied disks";
@@ -40,7 +41,7 @@ pub(super) fn copied_disks(state: &State) -> Option<CopiedDisks> {
 pub(super) fn has_finished_upgrade(state: &State) -> bool {
     let formats = state.parameters.effective(crate::parameter_names::FORMATS, None);
     formats.is_some_and(|row| row.changed_by == COPIES_AUTHOR)
-        && super::restore_points(state).iter().filter(|point| point.is_in_place).count() == 1
+        && crate::parameters::restore_points(state).iter().filter(|point| point.is_in_place).count() == 1
 }
 
 /// The Raft term for which the cluster has last continued from copies, or 0.
@@ -60,7 +61,7 @@ pub(super) fn continue_from_copies(
     }
 
     let mut next = state.clone();
-    let before = format!("the state of {}", crate::guards::in_utc(super::copied_ms(state)));
+    let before = format!("the state of {}", in_utc(super::copied_ms(state)));
     let gap = Gap { way: Way::CopiedDisks, waivers: Waivers::default(), now_ms };
     continue_from_the_past(&mut next, &gap, |state| {
         write_note(state, COPIED_DISKS, &copies);

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use super::former_cluster::{FormerCluster, end_of_skipped_ids};
 use super::late_files::{
     LATE_CHANGES_MAX, LateChange, LateEffect, LateKey, LateRecord, LateRemark, LateTransfer, Parting, PlacedFile,
     StageLateContents, digest_of_targets,
@@ -16,15 +15,15 @@ use crate::files::{self, Arrival, Entry, WayIn};
 use crate::ids::{BlobId, NodeId, TransferId, WorkerId};
 use crate::named::decode;
 use crate::outcome::{Outcome, Rejection};
-use crate::queue::{EventState, StepReport, StepResult};
+use crate::parameters::{FormerCluster, end_of_skipped_ids};
+use crate::queue::EventState;
 use crate::routes::Routing;
 use crate::state::State;
+use crate::step_report::{StepReport, StepResult};
 use crate::tracking::{self, TransferChange};
-use crate::transfers::{self, Transfer};
+use crate::transfers::{self, RESTORE_KIND, Transfer};
 use crate::{BlobTaken, FileHeld, LateRunMissing, NameTaken, NoSuchBlob, TooManyFiles, expectations, runs};
 
-/// The kind of the entry among a transfer's steps that marks its restore.
-pub const RESTORE_KIND: &str = "restore";
 /// Contents of an interrupted restore are kept this long for its repetition.
 const STAGED_FOR_MS: u64 = 86_400_000;
 /// The staged contents that one tick examines.
@@ -278,7 +277,8 @@ fn log_late_transfer(state: &mut State, origin: &LateOrigin, transfer: &LateTran
         tracking::track(state, id, if is_renamed { TransferChange::Renamed } else { TransferChange::Received });
     }
     tracking::track(state, id, TransferChange::StepEnded(Box::new(origin.report(state.header.clock_ms))));
-    state.as2.note_late_messages(transfer, known.is_none())
+    let received = transfer.received.clone().filter(|_| known.is_none());
+    state.as2.note_late_messages(transfer.row.id, received, &transfer.sent)
 }
 
 /// Lets the row agree with its event, now that the change has restored or ended it.

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::Recovery;
-use super::former_cluster::end_of_skipped_ids;
 use super::late_changes::LateOrigin;
 use super::late_files::{LateKey, LateRecord, LateRemark, LateRun, RunStart, deliveries_from};
 use crate::files::{self, TIME_MAX_MS};
@@ -12,6 +11,7 @@ use crate::ids::{EventId, TransferId};
 use crate::interned::Shared;
 use crate::named::decode;
 use crate::outcome::Rejection;
+use crate::parameters::end_of_skipped_ids;
 use crate::queue::{self, EventEnd, EventHeader, EventKind, EventRecord, EventState, Subject};
 use crate::routes::{self, ActionKind, Route, Step};
 use crate::state::State;
@@ -234,7 +234,7 @@ pub(super) fn end_late_run(
 ) -> Result<(), Rejection> {
     let event = idle_event(state, id)?;
     // A restored standing has the records of the old site's deliveries.
-    let files = crate::holds::transfers_of_run(state, &event);
+    let files = crate::transfers::transfers_of_run(state, &event);
     if !files.iter().all(|file| state.recovery.late.restored.contains(&LateKey::Standing(*file))) {
         crate::gate::note_unseen_run(state, &event);
     }

@@ -7,11 +7,12 @@ use serde::{Deserialize, Serialize};
 use super::notes::{read_note, write_note};
 use super::numbers::LOST_ROUTES_RETURN_MS;
 use super::routine::Gap;
-use crate::apply::Correction;
 use crate::command::Command;
+use crate::correction::Correction;
 use crate::ids::{EventId, TransferId};
 use crate::names::AccountName;
 use crate::parameter_names::{GUARDS_DOUBT, GUARDS_EARLY_EXPIRY, LOST_PERIOD, RESUMED_FETCHES};
+use crate::routes::guarded_routes;
 use crate::state::State;
 use crate::{ParameterChange, ParameterChanges, SetParameters};
 
@@ -35,7 +36,7 @@ pub(crate) struct LostPeriod {
 impl LostPeriod {
     /// Whether the former cluster had this event too. That includes the events of late files.
     pub(crate) fn had_event(self, event: EventId) -> bool {
-        event.0 <= super::former_cluster::end_of_skipped_ids(self.last_event.0)
+        event.0 <= crate::parameters::end_of_skipped_ids(self.last_event.0)
     }
 
     pub(super) fn is_recent(self, now_ms: u64) -> bool {
@@ -135,12 +136,6 @@ pub fn trust_guards(state: &State, changed_by: &str, now_ms: u64) -> Option<Comm
     Some(Command::Parameters(SetParameters { changes, changed_by: changed_by.to_owned(), now_ms }))
 }
 
-pub(crate) fn guarded_routes(state: &State) -> usize {
-    let own = state.routes.file_routes().values().chain(state.routes.kind_routes().values());
-    let shared = state.routes.shared_routes().values().map(|row| &row.route);
-    own.chain(shared).filter(|route| route.has_guard()).count()
-}
-
 /// Call this before the ids and the time move on.
 pub(super) fn note_lost_period(state: &mut State, gap: &Gap) {
     if gap.holds_work() {
@@ -163,7 +158,7 @@ pub(super) fn note_lost_period(state: &mut State, gap: &Gap) {
 
 /// The original cluster may have worked for as long as its copy was isolated. Waivers stay in force.
 pub(crate) fn extend_lost_period(state: &mut State) {
-    let holds_work = super::former_cluster::former_clusters(state).last().is_some_and(|former| former.holds_steps);
+    let holds_work = crate::parameters::former_clusters(state).last().is_some_and(|former| former.holds_steps);
     let is_extended = holds_work && state.formats().has(crate::formats::Feature::SafeRecovery);
     let Some(period) = lost_period(state).filter(|_| is_extended) else { return };
 
@@ -181,19 +176,19 @@ pub(crate) fn extend_lost_period(state: &mut State) {
 
 /// The id after which the cluster has numbered its own transfers.
 pub fn last_skipped_transfer(state: &State) -> u64 {
-    let round = state.last_transfer().0 / super::ROUND_IDS * super::ROUND_IDS;
+    let round = state.last_transfer().0 / crate::parameters::ROUND_IDS * crate::parameters::ROUND_IDS;
     lost_period(state).map_or(round, |period| period.last_skipped.max(round))
 }
 
 /// Records that all deliveries of the `former` cluster are known. The files of earlier periods stay in doubt.
-pub(super) fn account_for_lost_period(state: &mut State, former: &super::FormerCluster) {
+pub(super) fn account_for_lost_period(state: &mut State, former: &crate::parameters::FormerCluster) {
     let Some(period) = lost_period(state) else { return };
-    let mut doubting: Vec<_> = super::former_cluster::former_clusters(state).filter(|one| one.holds_steps).collect();
+    let mut doubting: Vec<_> = crate::parameters::former_clusters(state).filter(|one| one.holds_steps).collect();
     if doubting.pop() != Some(*former) {
         return;
     }
 
-    let points = super::restore_points(state);
+    let points = crate::parameters::restore_points(state);
     let last_transfer = doubting.last().map_or(TransferId(0), |earlier| {
         let point = points.iter().find(|point| point.cluster == earlier.id);
         point.map_or(period.last_transfer, |point| point.last_transfer)

@@ -40,6 +40,8 @@ mod restored;
 mod routine;
 pub(crate) mod snapshot;
 
+pub use crate::parameters::{FormerCluster, ROUND_IDS, RestorePoint, lost_periods, restore_points};
+pub use crate::transfers::RESTORE_KIND;
 pub use command::RecoveryCommand;
 pub use copied_disks::{COPIES_AUTHOR, SkippedCounter, copies_term};
 pub(crate) use counters::take_numbers;
@@ -47,10 +49,8 @@ pub use counters::{CounterCorrection, daily_counter_use, estimated_counters, is_
 pub use estimated_names::has_estimated_number;
 pub use fetches::{LostFetches, UNFETCHED_MAX, is_first_fetch, lost_fetches};
 pub(crate) use fetches::{resume_fetch, take_fetch_doubt};
-pub(crate) use former_cluster::last_doubted_state_ms;
-pub use former_cluster::{FormerCluster, ROUND_IDS, former_cluster_of, lineage};
+pub use former_cluster::{former_cluster_of, lineage};
 pub use isolation::{Isolated, check_contact, end_of_isolation, isolated_since_ms};
-pub use late_changes::RESTORE_KIND;
 pub(crate) use late_changes::expire_staged_contents;
 pub(crate) use late_changes::unstage;
 pub use late_files::{
@@ -61,11 +61,11 @@ pub(crate) use late_files::{LateRun, LateTransfer};
 pub(crate) use late_runs::doubt_selected_copies;
 pub use lost_period::{GuardsDoubt, doubted_senders, guards_doubt, last_skipped_transfer, trust_guards};
 pub(crate) use lost_period::{
-    LostPeriod, extend_lost_period, guarded_routes, lost_memory, lost_memory_of, lost_period, redate_guards_doubt, renew_guards_doubt,
+    LostPeriod, extend_lost_period, lost_memory, lost_memory_of, lost_period, redate_guards_doubt, renew_guards_doubt,
 };
 pub use numbers::{choose_counter_gap, estimate_counter_gap, highest_counter, usual_counter_gap};
+pub(crate) use pending_steps::doubt_other_steps;
 pub use pending_steps::waits_after_restore;
-pub(crate) use pending_steps::{doubt_other_steps, is_unsafe_to_repeat};
 pub use postponed::{copied_ms, is_past_postponed_copies, is_postponed, last_shared_ms, note_rollback, postpone};
 pub use promoted::NewMainSite;
 pub use promotion::{
@@ -76,7 +76,7 @@ pub use promotion::{
 pub use rejection::RecoveryRejection;
 pub(crate) use repeated_uploads::note_repeated_upload;
 pub use report::{Consequence, Effect, RecoveryReport, Way, latest_report};
-pub use restore_point::{RestorePoint, lost_periods, restore_points};
+pub use restore_point::restore_gaps_ms;
 pub use restored::NewHome;
 pub use routine::{Waivers, report_after_late_files};
 

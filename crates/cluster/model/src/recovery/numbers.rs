@@ -1,13 +1,13 @@
 //! The numbers that a recovery skips, because the former cluster may have used them.
 
 use super::counters::{daily_counter_use, skip_counter};
-use super::former_cluster::{ROUND_IDS, end_of_skipped_ids, former_clusters};
 use super::lost_period::{LostPeriod, lost_period};
 use super::notes::{read_note, write_note};
 use super::report::Way;
 use super::routine::Gap;
 use crate::formats::Feature;
 use crate::parameter_names::COUNTER_GAP;
+use crate::parameters::{ROUND_IDS, end_of_skipped_ids, former_clusters};
 use crate::state::{Header, State};
 
 const DAY_MS: u64 = 86_400_000;

@@ -7,15 +7,11 @@ use super::promotion::reason_for_holding;
 use super::report::Way;
 use crate::formats::Feature;
 use crate::ids::{EventId, NodeId, WorkerId};
-use crate::queue::{self, EventRecord, EventState, StepReport, StepResult, WorkEnd, WorkResult};
-use crate::routes::{ActionKind, Route, Step};
+use crate::queue::{self, EventRecord, EventState, WorkEnd, WorkResult};
+use crate::routes::{Route, is_unsafe_to_repeat};
 use crate::runs;
 use crate::state::State;
-
-/// The delivery records of `send` are only as recent as the state.
-pub(crate) fn is_unsafe_to_repeat(step: &Step) -> bool {
-    !step.is_idempotent() || matches!(step, Step::Action { kind: ActionKind::Send, .. })
-}
+use crate::step_report::{StepReport, StepResult};
 
 pub(super) fn unsafe_steps(route: &Route) -> impl Iterator<Item = u32> {
     (0..).zip(&route.steps).filter(|(_, step)| is_unsafe_to_repeat(step)).map(|(index, _)| index)

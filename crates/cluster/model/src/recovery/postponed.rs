@@ -7,9 +7,8 @@ use super::former_cluster::lineage;
 use super::notes::read_note;
 use super::report::{Effect, RecoveryReport};
 use crate::ParameterChange;
-use crate::audit::AuditId;
 use crate::command::Command;
-use crate::ids::TransferId;
+use crate::ids::{AuditId, TransferId};
 use crate::parameter_names::{END_OF_COPIES, STOPPED_FOR_COPIES};
 use crate::state::State;
 

@@ -5,11 +5,11 @@
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::former_cluster::{FormerCluster, doubting_cluster_of, former_cluster_of};
+use super::former_cluster::{doubting_cluster_of, former_cluster_of};
 use super::notes::read_note;
-use super::restore_point::{RestorePoint, restore_points};
 use crate::command::Command;
 use crate::ids::{BlobId, EventId, NodeId, TransferId};
+use crate::parameters::{FormerCluster, RestorePoint, restore_points};
 use crate::state::State;
 use crate::{ParameterChange, parameter_names, parameters};
 

@@ -3,7 +3,7 @@
 //! Each restored upload stands for one repetition, so a partner who always sends the same bytes is not held again and again.
 
 use super::late_files::{LateChange, LateEffect, LateKey, LateRecord, LateRemark};
-use crate::files::{self, Arrival, WayIn};
+use crate::files::{Arrival, WayIn};
 use crate::formats::Feature;
 use crate::ids::TransferId;
 use crate::names::FilePath;
@@ -14,7 +14,7 @@ use crate::table::{Table, row_digest};
 const REMEMBERED_MS: u64 = 21 * 86_400_000;
 
 fn is_temporary(state: &State, path: &FilePath) -> bool {
-    files::temporary_names(state).contain(path.file_name())
+    crate::parameters::temporary_names(state).contain(path.file_name())
 }
 
 fn is_current(state: &State, record: &LateRecord) -> bool {

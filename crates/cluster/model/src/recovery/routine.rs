@@ -2,19 +2,20 @@
 
 use super::answers::{answer_for_each_subject, count_waiting_work};
 use super::copied_disks::has_finished_upgrade;
-use super::former_cluster::{FormerCluster, lineage, note_former_cluster};
+use super::former_cluster::{lineage, note_former_cluster};
 use super::isolation::set_isolated;
-use super::lost_period::{guarded_routes, lost_period, note_lost_period};
+use super::lost_period::{lost_period, note_lost_period};
 use super::pending_steps::{hold_pending_steps, release_leases};
 use super::postponed::report_unprotected_work;
 use super::report::{Effect, RecoveryReport, Way};
 use super::restore_point::note_restore_point;
-use crate::audit::Origin;
+use crate::author::Origin;
 use crate::command::{Command, EncodedCommand};
 use crate::formats::{Feature, Release};
 use crate::ids::{EventId, NodeId};
 use crate::outcome::Rejection;
-use crate::routes::{ActionKind, Step};
+use crate::parameters::FormerCluster;
+use crate::routes::{ActionKind, Step, guarded_routes};
 use crate::state::State;
 use crate::{RecordOperation, parameter_names};
 

@@ -6,7 +6,8 @@ use super::last_use::note_administrator_use;
 use super::reminders::send_reminders;
 use super::sign_ons::note_sign_on;
 use super::unused_logins::{continue_use_records, disable_unused};
-use super::{AdministratorUse, AlertChange, LoginName, Reminder, StableId};
+use super::{AdministratorUse, AlertChange, Reminder, StableId};
+use crate::names::LoginName;
 use crate::{AccountName, Outcome, Rejection, State};
 
 /// A command that concerns reviews.

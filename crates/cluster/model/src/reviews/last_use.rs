@@ -5,10 +5,11 @@ use std::hash::Hash;
 
 use serde::{Deserialize, Serialize};
 
-use super::{LoginName, Reviews};
-use crate::apply::Correction;
-use crate::audit::shortened;
+use super::Reviews;
+use crate::correction::Correction;
+use crate::names::LoginName;
 use crate::table::Table;
+use crate::text::shortened;
 use crate::tracking::Activity;
 use crate::{AccountName, Administrator, NoSuchAdministrator, Outcome, Protocol, Rejection, State, legacy};
 

@@ -18,17 +18,18 @@ mod sign_ons;
 pub(crate) mod snapshot;
 mod unused_logins;
 
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::table::Table;
 
+pub use crate::names::LoginName;
 pub use alerts::{AlertChange, AlertMail, AlertRecords, OpenAlert, has_alerts};
 pub use command::ReviewCommand;
 pub use last_use::{AdministratorUse, LoginMeans, LoginUse};
 pub(crate) use last_use::{note_login, restart_clock};
 pub use reminders::{REMINDED_AFTERWARDS_MS, REMINDERS_MAX, Reminder, WARNING_DAYS};
 pub use sign_ons::{StableId, VouchedLogin, needs_sign_on, requires_stable_ids, sign_on_days};
-pub(crate) use unused_logins::restarting_clocks;
-pub use unused_logins::{LoginName, UnusedRule};
+pub use unused_logins::UnusedRule;
+pub(crate) use unused_logins::can_log_in;
 
 const DAY_MS: u64 = 86_400_000;
 

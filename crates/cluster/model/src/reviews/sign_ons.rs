@@ -3,7 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{DAY_MS, LoginName};
+use super::DAY_MS;
+use crate::names::LoginName;
 use crate::parameter_names::{REQUIRE_STABLE_IDS, SIGN_ON_DAYS, SIGN_ONS_REQUIRED_SINCE};
 use crate::{DirectoryPerson, Feature, Integration, Outcome, ProvisionedKey, Rejection, State};
 

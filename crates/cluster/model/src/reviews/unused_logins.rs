@@ -4,7 +4,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::{DAY_MS, Reviews};
-use crate::audit::{self, Origin};
+use crate::author::Origin;
+use crate::names::LoginName;
 use crate::parameter_names::{KEEP_UNUSED, UNUSED_ADMINISTRATOR_DAYS, UNUSED_PARTNER_DAYS};
 use crate::{
     AccountName, Administrator, AdministratorRole, Command, Feature, Login, Outcome, PutAccount, Rejection,
@@ -24,13 +25,6 @@ const FORGOTTEN_MAX: usize = 1000;
 pub(super) struct UseRecords {
     pub(super) since_ms: u64,
     pub(super) continued_ms: u64,
-}
-
-/// Partners and administrators may have the same name. Persisted: variants are only added, at the end.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum LoginName {
-    Partner(AccountName),
-    Administrator(AccountName),
 }
 
 impl Reviews {
@@ -140,7 +134,7 @@ impl<'a> UnusedRule<'a> {
     }
 }
 
-fn can_log_in(login: Login<'_>, now_ms: u64) -> bool {
+pub(crate) fn can_log_in(login: Login<'_>, now_ms: u64) -> bool {
     login.is_enabled() && login.expires_ms().is_none_or(|end_ms| now_ms < end_ms)
 }
 
@@ -160,7 +154,7 @@ pub(super) fn disable_unused(state: &mut State, login: &LoginName) -> Result<Out
     let planned = planned.filter(|(due_ms, ..)| due_ms.is_some_and(|due_ms| due_ms <= now_ms));
     let (_, days, command) = planned.ok_or(Rejection::ConditionFailed)?;
     let origin = Origin { who: "rule for unused logins".to_owned(), remote: String::new() };
-    let outcome = audit::carried_out(state, (&origin, &format!("no use within {days} d")), &command, now_ms)?;
+    let outcome = crate::apply::carried_out(state, (&origin, &format!("no use within {days} d")), &command, now_ms)?;
     if state.formats().has(Feature::BalancedDays) {
         if let LoginName::Administrator(name) = login {
             state.administrators.mark_dormant(name);
@@ -207,22 +201,4 @@ pub(super) fn continue_use_records(state: &mut State, now_ms: u64) -> Result<Out
         state.reviews.sign_ons.remove(login);
     }
     Ok(Outcome::Done)
-}
-
-/// Runs `apply`, which changes the login `name`, and restarts the clock of each of its account's logins that can log in again.
-pub(crate) fn restarting_clocks(
-    state: &mut State,
-    name: &AccountName,
-    apply: impl FnOnce(&mut State) -> Result<Outcome, Rejection>,
-) -> Result<Outcome, Rejection> {
-    let logins = state.logins_of(state.partners.account_of(name));
-    let shut_out = logins.filter(|login| !can_log_in(*login, state.header.clock_ms));
-    let shut_out: Vec<AccountName> = shut_out.map(|login| login.name().clone()).collect();
-    let outcome = apply(state)?;
-    for name in shut_out {
-        if state.login(&name).is_some_and(|login| can_log_in(login, state.header.clock_ms)) {
-            crate::configuration::FollowUpEffect::RestartUnusedClock(LoginName::Partner(name)).request(state);
-        }
-    }
-    Ok(outcome)
 }

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::Step;
 use crate::formats::Feature;
 use crate::integrations::Integration;
 use crate::names::KindPattern;
@@ -119,4 +120,22 @@ impl KindPattern {
     pub fn is_of_files(&self) -> bool {
         self.as_str() == EventKind::FILE_RECEIVED || self.route_name().is_some()
     }
+}
+
+/// Whether the outcomes of files start the route, instead of their arrival.
+pub fn is_answer_route(steps: &[Step]) -> bool {
+    answer_settings(steps).is_some()
+}
+
+/// Only a `when` can precede the step.
+pub(crate) fn answer_settings(steps: &[Step]) -> Option<&str> {
+    steps.iter().take(2).find_map(|step| match step {
+        Step::Action { kind: ActionKind::Answer, settings } => Some(settings.as_str()),
+        _ => None,
+    })
+}
+
+/// The delivery records of `send` are only as recent as the state.
+pub(crate) fn is_unsafe_to_repeat(step: &Step) -> bool {
+    !step.is_idempotent() || matches!(step, Step::Action { kind: ActionKind::Send, .. })
 }

@@ -6,7 +6,7 @@ use super::route::Route;
 use super::routing::Routing;
 use super::selector::{RouteInput, matching_route};
 use super::unrouted::{passing_steps, wait_for_run};
-use crate::files::{self, FileRecord, WayIn};
+use crate::files::{FileRecord, WayIn};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
 use crate::state::State;
@@ -42,7 +42,7 @@ fn other_route<'a>(
     (from, to): (&FilePath, &FilePath),
     file: &FileRecord,
 ) -> Option<&'a Arc<Route>> {
-    let route = route_at(state, account, to, file).filter(|_| gate::is_active(state))?;
+    let route = route_at(state, account, to, file).filter(|_| crate::legacy::has_gate(state))?;
     route_at(state, account, from, file).is_none_or(|former| !Arc::ptr_eq(former, route)).then_some(route)
 }
 
@@ -82,8 +82,8 @@ pub(crate) fn note_new_name(
         gate::note_unchecked_name(state, file, &route);
     }
     let (from, to) = names;
-    let is_temporary = |path: &FilePath| files::temporary_names(state).contain(path.file_name());
-    if routing.route().is_none() && !is_temporary(from) && gate::is_active(state) {
+    let is_temporary = |path: &FilePath| crate::parameters::temporary_names(state).contain(path.file_name());
+    if routing.route().is_none() && !is_temporary(from) && crate::legacy::has_gate(state) {
         let former = if is_temporary(to) {
             route_at(state, account, from, file)
         } else {
@@ -120,7 +120,7 @@ pub(super) fn check_not_stranded(
     let awaits_schedule = wait_for_run(state, account, to).is_some()
         && (!route.has_guard() || state.gate.has_passed_guard(file.transfer));
     let own_run = state.queue.events_of_contents(file.blob).find(|event| event.account == *account);
-    if awaits_schedule || files::temporary_names(state).contain(to.file_name()) {
+    if awaits_schedule || crate::parameters::temporary_names(state).contain(to.file_name()) {
         return Ok(());
     }
     if own_run.is_some_and(|run| !guards_or_delivers(&run.route)) {
@@ -133,7 +133,7 @@ pub(super) fn check_not_stranded(
         // The history brings back the row of a file that has had no route, and the route is chosen then.
         None => {
             way == WayIn::Rename
-                && (files::temporary_names(state).contain(from.file_name())
+                && (crate::parameters::temporary_names(state).contain(from.file_name())
                     || other_route(state, account, (to, from), file).is_none())
                 && crate::history::may_recall(state, account, file)
         }

@@ -12,6 +12,7 @@
 //! | `routing`, `unrouted` | the route of an arriving file, or why it has none |
 //! | `schedules` | firing schedules |
 //! | `handing_in` | files that are moved to a place which another route serves |
+//! | `passing_on` | the choice between a partner's own routes and those to the old server |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod action;
@@ -20,6 +21,7 @@ mod command;
 mod destinations;
 mod handing_in;
 mod name_regex;
+mod passing_on;
 mod rejection;
 mod route;
 mod routing;
@@ -30,33 +32,35 @@ pub(crate) mod snapshot;
 mod unrouted;
 mod version;
 
-use crate::apply::Correction;
-use crate::configuration::{Mention, RouteInUse};
+use crate::correction::Correction;
 use crate::indexed_table::IndexedTable;
+use crate::mention::Mention;
 use crate::names::{AccountName, KindPattern};
 use crate::table::Table;
 
-pub use action::ActionKind;
-pub(crate) use action::NamingFields;
+pub use crate::partners::UnroutedFiles;
+pub use crate::text::matches_pattern;
+pub use action::{ActionKind, is_answer_route};
+pub(crate) use action::{NamingFields, answer_settings, is_unsafe_to_repeat};
 pub(crate) use changes::check_steps;
 pub use command::RouteCommand;
 pub use destinations::{DESTINATIONS_MAX, Destination};
 pub(crate) use handing_in::note_new_name;
-pub use name_regex::{NameRegex, NameRegexError};
+pub use name_regex::{NameRegex, NameRegexError, NamedValues};
+pub use passing_on::{is_flow_old, rests};
 pub use rejection::RouteRejection;
-pub use route::{Route, Step, Webhook};
+pub(crate) use route::guarded_routes;
+pub use route::{Route, RouteInUse, Step, Webhook, routes_in_use};
 pub(crate) use routing::{
     RoutePlan, Routing, check_plan, hand_over_mark, plan_new_name, plan_route, plan_to_wait, start_route,
 };
 pub use schedules::{Firing, Schedule, ScheduleRun, active_run};
-pub use selector::{
-    RouteInput, Selector, TimeWindow, file_and_answer_routes, file_routes, matches_pattern, matching_route,
-};
+pub use selector::{RouteInput, Selector, TimeWindow, file_and_answer_routes, file_routes, matching_route};
 pub use shared_route::{
     SHARED_ROUTE_NAMES_MAX, SHARED_ROUTES_MAX, SharedRoute, SharedRouteChange, accounts_of_route, shared_routes_of,
 };
 pub(crate) use shared_route::{enter_shared_schedule, settle_shared_schedule};
-pub use unrouted::{UnroutedFiles, check_routable};
+pub use unrouted::check_routable;
 pub use unrouted::{all_routes_of, with_wildcards};
 pub(crate) use unrouted::{passing_steps, wait_for_run, why_never_routed, why_unrouted};
 pub(crate) use version::changed_route;

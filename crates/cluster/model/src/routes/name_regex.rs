@@ -9,8 +9,6 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use regex_lite::{Regex, RegexBuilder};
 
-use crate::runs::NamedValues;
-
 const TEXT_BYTES_MAX: usize = 500;
 /// The limit of the compiled form. A match takes time in proportion to this size and to the length of the name.
 const COMPILED_BYTES_MAX: usize = 32 << 10;
@@ -78,6 +76,8 @@ impl NameRegex {
         Some(self.group_names().filter_map(value).filter(|(_, text)| !text.is_empty()).collect())
     }
 }
+
+pub type NamedValues = BTreeMap<String, String>;
 
 #[cfg(test)]
 mod tests {

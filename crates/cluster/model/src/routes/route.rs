@@ -1,14 +1,17 @@
 //! Routes and their steps.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
 use super::action::ActionKind;
 use super::selector::Selector;
 use crate::formats::Feature;
 use crate::named::is_default;
-use crate::names::{AccountName, IntegrationName, LaneName};
+use crate::names::{AccountName, IntegrationName, KindPattern, LaneName};
 use crate::queue::Priority;
 use crate::sealed::Sealed;
+use crate::state::State;
 
 /// The steps that run, in order, for each file that an account sends, or for its events of one kind.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -181,4 +184,20 @@ impl Step {
             Self::Webhook(Webhook { idempotent, .. }) | Self::Command { idempotent, .. } => *idempotent,
         }
     }
+}
+
+/// A route in use, with its account and its kind. A shared route has no account, and an account's main route no kind.
+pub type RouteInUse<'a> = (Option<&'a AccountName>, Option<&'a KindPattern>, &'a Arc<Route>);
+
+/// All routes and schedules, including the shared ones.
+pub fn routes_in_use(state: &State) -> impl Iterator<Item = RouteInUse<'_>> {
+    let main = state.routes.file_routes().iter().map(|(account, route)| (Some(account), None, route));
+    let own = state.routes.kind_routes().iter().map(|((account, kind), route)| (Some(account), Some(kind), route));
+    main.chain(own).chain(state.routes.shared_routes().iter().map(|(kind, row)| (None, Some(kind), &row.route)))
+}
+
+pub(crate) fn guarded_routes(state: &State) -> usize {
+    let own = state.routes.file_routes().values().chain(state.routes.kind_routes().values());
+    let shared = state.routes.shared_routes().values().map(|row| &row.route);
+    own.chain(shared).filter(|route| route.has_guard()).count()
 }

@@ -5,11 +5,13 @@ use std::sync::Arc;
 use super::handing_in::{check_not_stranded, is_handed_in};
 use super::route::Route;
 use super::selector::{RouteInput, is_routed_by_time, matching_route};
-use super::unrouted::{UnroutedFiles, wait_for_run, why_unrouted};
-use crate::files::{self, Arrival, FileRecord, TemporaryNames, WayIn};
+use super::unrouted::{wait_for_run, why_unrouted};
+use crate::files::{Arrival, FileRecord, WayIn};
 use crate::ids::{EventId, NodeId, TransferId};
 use crate::names::{AccountName, FilePath, IntegrationName, LaneName};
 use crate::outcome::Rejection;
+use crate::parameters::TemporaryNames;
+use crate::partners::UnroutedFiles;
 use crate::queue::{self, EventEnd, EventState};
 use crate::state::State;
 use crate::tracking::{self, TransferChange};
@@ -47,7 +49,7 @@ impl Routing {
         names: (&FilePath, &FilePath),
         file: &FileRecord,
     ) -> Self {
-        let plan = if crate::gate::is_active(state) { routing_of_new_name } else { plan_new_name };
+        let plan = if legacy::has_gate(state) { routing_of_new_name } else { plan_new_name };
         plan(state, by, names, file, state.header.clock_ms).unwrap_or(Self::None)
     }
 
@@ -134,7 +136,7 @@ fn routing_of_new_name(
     if row.is_held() || row.is_rejected() {
         return Ok(Routing::None);
     }
-    let names = files::temporary_names(state);
+    let names = crate::parameters::temporary_names(state);
     // A file that a step has made or handed over has the same transfer, but is not the upload.
     let is_upload = row.blob == file.blob && (row.account == *account || names.contain(row.path.file_name()));
     let is_named = names.contain(from.file_name()) && row.event.is_none();
@@ -207,7 +209,7 @@ fn begin_transfer(
     }
     if event.is_none() {
         state.transfers.allow_eviction(id);
-        if !files::temporary_names(state).contain(arrival.path.file_name()) {
+        if !crate::parameters::temporary_names(state).contain(arrival.path.file_name()) {
             track_end_without_route(state, id);
         }
     }

@@ -3,12 +3,14 @@
 use serde::{Deserialize, Serialize};
 
 use super::Routes;
-use crate::apply::Correction;
+use super::passing_on::rests;
+use crate::correction::Correction;
 use crate::ids::{EventId, NodeId};
 use crate::names::{AccountName, KindPattern, LaneName};
 use crate::outcome::{Outcome, Rejection};
-use crate::queue::{self, EventEnd, EventKind, EventRecord, EventState, StepReport, Subject};
+use crate::queue::{self, EventEnd, EventKind, EventRecord, EventState, Subject};
 use crate::state::State;
+use crate::step_report::StepReport;
 use crate::{NoRoute, WrongEventState};
 
 /// The state of a scheduled route and its runs.
@@ -116,7 +118,7 @@ pub(super) fn fire_schedule(
             due_ms
         }
     };
-    let rests = crate::migration::rests(state, account, &route);
+    let rests = rests(state, account, &route);
     if rests && firing == Firing::Now {
         return Err(crate::FlowNotMoved { account: account.clone() }.into());
     }

@@ -7,15 +7,17 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
+use super::action::is_answer_route;
 use super::name_regex::NameRegex;
+use super::passing_on::{is_flow_old, may_pass_on};
 use super::route::{Route, Step};
 use super::shared_route::shared_routes_of;
 use crate::files::Properties;
-use crate::migration;
 use crate::names::{AccountName, FilePath, IntegrationName, KindPattern};
+use crate::protocol::Protocol;
 use crate::queue::EventKind;
 use crate::state::State;
-use crate::transfers::Protocol;
+use crate::text::matches_pattern;
 
 /// Conditions on a file. All must be met; an empty condition always matches.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,29 +97,6 @@ impl RouteInput<'_> {
     }
 }
 
-/// Whether a text matches a pattern with `*` and `?`, ignoring ASCII case.
-pub fn matches_pattern(pattern: &str, text: &str) -> bool {
-    let (mut wanted, mut rest) = (pattern.chars(), text.chars());
-    // Only the last star is ever extended, which bounds the work by the product of both lengths.
-    let mut star: Option<(std::str::Chars<'_>, std::str::Chars<'_>)> = None;
-    loop {
-        let next = wanted.next();
-        if next == Some('*') {
-            star = Some((wanted.clone(), rest.clone()));
-            continue;
-        }
-        match (next, rest.next(), &mut star) {
-            (None, None, _) => return true,
-            (Some(one), Some(other), _) if one == '?' || one.eq_ignore_ascii_case(&other) => {}
-            (_, Some(_), Some((behind, covered))) => {
-                covered.next();
-                (wanted, rest) = (behind.clone(), covered.clone());
-            }
-            _ => return false,
-        }
-    }
-}
-
 impl TimeWindow {
     fn contains(&self, at_ms: u64) -> bool {
         let zone = TimeZone::posix(&self.zone_rule).unwrap_or(TimeZone::UTC);
@@ -189,7 +168,7 @@ impl State {
 /// The account's file routes in the order they are tried: the named routes sorted by name, the default route, then the shared
 /// routes sorted by name. The account's flow chooses between those that pass files on and the others.
 pub fn file_routes<'a>(state: &'a State, account: &'a AccountName) -> impl Iterator<Item = (&'a str, &'a Arc<Route>)> {
-    file_and_answer_routes(state, account).filter(|(_, route)| !crate::outcomes::is_answer_route(&route.steps))
+    file_and_answer_routes(state, account).filter(|(_, route)| !is_answer_route(&route.steps))
 }
 
 /// Like [`file_routes`], with the routes that only answer files.
@@ -202,7 +181,7 @@ pub fn file_and_answer_routes<'a>(
     let plain = state.routes.file_routes.get(account).map(|route| (EventKind::FILE_RECEIVED, route));
     let shared = shared_routes_of(state, account).filter(|(kind, _)| kind.route_name().is_some());
     let shared = shared.map(|(kind, row)| (kind.as_str(), &row.route));
-    let is_old = migration::is_flow_old(state, account);
+    let is_old = is_flow_old(state, account);
     let all = own.map(|((_, kind), route)| (kind.as_str(), route)).chain(plain).chain(shared);
     all.filter(move |(_, route)| route.passes_on() == is_old)
 }
@@ -230,7 +209,7 @@ fn first_route<'a>(
 ) -> Option<(&'a str, &'a Arc<Route>)> {
     let may_take = |route: &Route| {
         (!file.protocol.is_of_visitor() || route.asks_for(file.protocol))
-            && (!route.passes_on() || migration::may_pass_on(file.protocol))
+            && (!route.passes_on() || may_pass_on(file.protocol))
     };
     file_routes(state, account).filter(|(_, route)| may_take(route)).find(|(_, route)| match route.steps.first() {
         Some(Step::When { selector, .. }) => takes(selector),

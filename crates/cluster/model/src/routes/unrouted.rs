@@ -1,46 +1,23 @@
 //! Decides whether any of an account's routes takes a file, and explains why none does.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use super::action::ActionKind;
+use super::passing_on::{is_flow_old, why_not_passed_on};
 use super::route::{Route, Step};
-use super::selector::{RouteInput, Selector, file_routes, matches_pattern};
+use super::selector::{RouteInput, Selector, file_routes};
 use super::shared_route::shared_routes_of;
-use crate::audit::shortened_to;
+use crate::NotRouted;
 use crate::names::{AccountName, FilePath, KindPattern};
 use crate::outcome::Rejection;
+use crate::partners::UnroutedFiles;
 use crate::state::State;
+use crate::text::{matches_pattern, shortened_to};
 use crate::transfers::{KnownName, NameScope, Transfer, Undelivered};
-use crate::{NotRouted, files, migration};
 
 /// The reason is stored with each such file.
 const REASON_BYTES_MAX: usize = 300;
 const ROUTES_DESCRIBED_MAX: usize = 5;
-
-/// The fate of a file that none of its account's routes takes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum UnroutedFiles {
-    /// The file is stored and reported. This is the default.
-    Keep,
-    /// The file is stored, and its transfer fails.
-    Fail,
-    /// The upload or the rename is refused. A fetched file fails instead, because no sender could be told.
-    Refuse,
-}
-
-impl UnroutedFiles {
-    pub const ALL: [Self; 3] = [Self::Keep, Self::Fail, Self::Refuse];
-
-    /// The user-facing name.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Keep => "keep",
-            Self::Fail => "fail",
-            Self::Refuse => "refuse",
-        }
-    }
-}
 
 /// How a run reaches a file without a route of its own, the weakest way first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -186,7 +163,7 @@ pub(crate) fn why_unrouted(state: &State, account: &AccountName, file: &RouteInp
 
 /// The strongest way in which a run of the account reaches a file.
 fn reach(state: &State, account: &AccountName, path: &FilePath) -> Option<Reached> {
-    let is_old = migration::is_flow_old(state, account);
+    let is_old = is_flow_old(state, account);
     let running = all_routes_of(state, account).filter(|route| !is_old || route.passes_on());
     running.filter_map(|route| route.reach_of(path)).max()
 }
@@ -219,7 +196,7 @@ pub fn check_routable(
     least_bytes: u64,
 ) -> Result<(), Rejection> {
     let refuses = state.settings_of(account).unrouted_files() == Some(UnroutedFiles::Refuse);
-    if !refuses || files::temporary_names(state).contain(path.file_name()) {
+    if !refuses || crate::parameters::temporary_names(state).contain(path.file_name()) {
         return Ok(());
     }
     let may_match =
@@ -233,7 +210,7 @@ pub fn check_routable(
 /// Whether a route would have passed the file on to the old server before the flow moved. Such a file still needs processing.
 fn has_resting_route(state: &State, account: &AccountName, takes: impl Fn(&Selector) -> bool) -> bool {
     let routes = all_routes_of(state, account).filter(|route| !route.is_for_visitors());
-    crate::gate::is_active(state)
+    crate::legacy::has_gate(state)
         && routes.filter_map(Route::selector).any(|selector| selector.passes_on && takes(selector))
 }
 
@@ -244,7 +221,7 @@ fn explain_unrouted(
     path: &FilePath,
     takes: impl Fn(&Selector) -> bool,
 ) -> Option<String> {
-    if let Some(reason) = migration::why_not_passed_on(state, account) {
+    if let Some(reason) = why_not_passed_on(state, account) {
         return Some(reason);
     }
     let mut others = Vec::new();

@@ -11,13 +11,13 @@ use serde::{Deserialize, Serialize};
 use super::Routes;
 use super::route::{Route, Step, Webhook};
 use super::shared_route::SharedRouteChange;
-use crate::audit::shortened;
 use crate::command::Command;
 use crate::named::{encode, is_default};
 use crate::names::{AccountName, GroupName, KindPattern};
 use crate::queue::EventKind;
 use crate::sealed::Sealed;
 use crate::state::State;
+use crate::text::shortened;
 use crate::{ChangeSharedRoutes, PutKindRoute, legacy};
 
 /// The number of versions kept for each route.

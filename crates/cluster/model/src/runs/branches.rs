@@ -232,7 +232,8 @@ fn report_again(state: &mut State, id: EventId) {
         matches!(run.state, EventState::Dead { .. })
             && branches.is_some_and(|branches| branches.has_new_failure && branches.open().next().is_some())
     };
-    if let Some(run) = state.queue.events().get(&id).filter(has_news).filter(|_| crate::gate::is_active(state)).cloned()
+    if let Some(run) =
+        state.queue.events().get(&id).filter(has_news).filter(|_| crate::legacy::has_gate(state)).cloned()
     {
         queue::revive_event(state, &run, run.next_step, None);
         await_deliveries(state, id);
@@ -252,7 +253,7 @@ pub(crate) fn note_end_of_delivery(state: &mut State, event: &EventRecord, end: 
     let branches = state.runs.branches(run).filter(|branches| branches.are_started()).cloned();
     // After the rejection of one file, the others must stay for the next run.
     let owes_others = || {
-        let files = crate::holds::transfers_of_run(state, event);
+        let files = transfers::transfers_of_run(state, event);
         files.len() > 1 && files.iter().any(|file| state.gate.is_refused(*file))
     };
     match branches.filter(|_| end != EventEnd::Completed && is_side_delivery(state, event) && !owes_others()) {
@@ -292,7 +293,7 @@ fn settle(state: &mut State, id: EventId) {
         _ => None,
     };
     let failures: Vec<_> = branches.open().filter_map(failure_of).collect();
-    if failures.len() < branches.open().count() && (failures.is_empty() || !crate::gate::is_active(state)) {
+    if failures.len() < branches.open().count() && (failures.is_empty() || !crate::legacy::has_gate(state)) {
         return;
     }
     if failures.is_empty() && branches.given_up().next().is_none() {
@@ -312,7 +313,7 @@ fn end_without(state: &mut State, id: EventId, branches: &Branches) {
     let added = state.runs.run_notes(id).and_then(|notes| notes.additions.get());
     let is_unwanted = branches.given_up().any(|branch| branch.end == Some(EventEnd::Cancelled));
     // A file stays processed if only its repetition was rejected.
-    if is_unwanted && added.is_some_and(|added| added.repeats_processed) && crate::gate::is_active(state) {
+    if is_unwanted && added.is_some_and(|added| added.repeats_processed) && crate::legacy::has_gate(state) {
         transfers::spread_success(state, &run);
         return queue::finish_event(state, id, EventEnd::Cancelled, None);
     }

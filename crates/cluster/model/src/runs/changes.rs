@@ -12,6 +12,7 @@ use super::publishing::publish_files;
 use super::reservations::reservations;
 use super::results::{hold_result, release_results};
 use super::run::{RouteRun, RunChange, RunFailure, StepProgress, WorkFile};
+use super::site_wait::change_at_site;
 use super::work_area::Placement;
 use super::work_area_changes::{conclude, remember_placements, remove_unless_copy, rename_in_work_area};
 use super::work_files::{Naming, check_run_paths, drop_work_files, give_name, record_of, remove_name, set_work_files};
@@ -153,7 +154,7 @@ fn change_held_run(state: &mut State, event: &EventRecord, command: &ChangeRun) 
         apply_run_change(state, event, command.step, &command.change, &mut Naming::default())?;
     }
     if let RunChange::Deliveries { files } = &command.change
-        && gate::is_active(state)
+        && legacy::has_gate(state)
     {
         let mut next = state.clone();
         report_deliveries(&mut next, event, command.step, files)?;
@@ -217,7 +218,7 @@ fn apply_run_change(
         RunChange::NoteUpload { position, generation, is_begun: false } => {
             gate::forget_upload(state, event.id, step, *position, *generation)
         }
-        RunChange::AtSite { site, change } => crate::integrations::change_at_site(state, (event, step), site, change),
+        RunChange::AtSite { site, change } => change_at_site(state, (event, step), site, change),
         RunChange::SetValues(values) => state.runs.set_values(event.id, values.clone()),
         RunChange::SkipSteps => state.runs.note_unmet_condition(event, step)?,
         RunChange::Hold(request) => crate::holds::hold_run(state, event, step, request),
@@ -341,7 +342,7 @@ fn select_files(
         let row = state.file(&event.account, path).filter(|row| row.blob == *blob && !reserved.contains(key));
         let row = row.filter(|row| !crate::holds::is_withheld(state, row.identity(), Some(&event.route)));
         let file = row.map(|row| {
-            let transfer = if gate::is_active(state) { row.identity() } else { row.transfer };
+            let transfer = if legacy::has_gate(state) { row.identity() } else { row.transfer };
             FileSubject { transfer, ..row.subject(path.clone()) }
         });
         if adds {

@@ -2,7 +2,6 @@
 
 use super::run::{DOWNLOADS_MAX, RemoteFate};
 use super::{FetchedFile, Runs};
-use crate::audit::shortened_to;
 use crate::command::EncodedCommand;
 use crate::files::{self, Numbering, WayIn};
 use crate::ids::{BlobId, EventId, Sha256};
@@ -10,6 +9,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::queue::{EventRecord, EventState};
 use crate::state::State;
 use crate::table::Table;
+use crate::text::shortened_to;
 use crate::{FileStored, encryption, legacy};
 
 /// The number of rows examined for each fetched file. Old rows are thus removed faster than new ones are added.
@@ -92,7 +92,7 @@ pub(super) fn store_fetched(
     let may_repeat =
         state.runs.fetched.get(&key).is_some_and(|row| crate::gate::may_repeat_old_fetch(state, row, *sha256));
     state.runs.forget_deleted_files(version, state.header.clock_ms);
-    let checksum = crate::gate::is_active(state).then_some(*sha256);
+    let checksum = legacy::has_gate(state).then_some(*sha256);
     let since_ms = state.header.clock_ms;
     state.runs.fetched.insert(key, FetchedFile { version, blob: *blob, fate: RemoteFate::Present, since_ms, checksum });
     // The route is chosen by the name that the file has at its source.

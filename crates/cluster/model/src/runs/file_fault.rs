@@ -111,5 +111,5 @@ pub fn fails_after_delivery(state: &State, run: &EventRecord, index: u32) -> boo
         row.names().iter().any(|name| is_sent(&name.place)) || !(earlier.is_empty() || row.receivers().is_empty())
     };
     is_certain
-        || crate::holds::transfers_of_run(state, run).into_iter().filter_map(|id| state.transfer(id)).any(has_left)
+        || crate::transfers::transfers_of_run(state, run).into_iter().filter_map(|id| state.transfer(id)).any(has_left)
 }

@@ -9,8 +9,9 @@ use std::borrow::Cow;
 use super::Runs;
 use super::run::RunChange;
 use crate::ids::{EventId, WorkerId};
-use crate::queue::{self, EventRecord, EventState, StepReport, StepResult};
+use crate::queue::{self, EventRecord, EventState};
 use crate::state::State;
+use crate::step_report::{StepReport, StepResult};
 use crate::{ChangeRun, legacy};
 
 impl Runs {

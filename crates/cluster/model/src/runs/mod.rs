@@ -18,6 +18,7 @@
 //! | `file_fault`, `lost_reports` | failures that a partner may learn of; steps that were never reported |
 //! | `current_route` | retries with the current route |
 //! | `test_runs` | runs in a private copy of the state, for tests of routes |
+//! | `site_wait` | steps that cannot use their site |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod archive_members;
@@ -38,6 +39,7 @@ mod rejection;
 mod reservations;
 mod results;
 mod run;
+mod site_wait;
 pub(crate) mod snapshot;
 mod test_runs;
 mod values;
@@ -45,12 +47,13 @@ mod work_area;
 mod work_area_changes;
 mod work_files;
 
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::ids::{EventId, Sha256};
 use crate::indexed_table::IndexedTable;
 use crate::names::AccountName;
 use crate::table::Table;
 
+pub use crate::routes::NamedValues;
 pub(crate) use archive_members::ArchiveLinks;
 pub(crate) use branch_operations::act_on_deliveries;
 pub use branches::{BranchProgress, is_side_delivery};
@@ -79,8 +82,9 @@ pub(crate) use reservations::{
 pub(crate) use results::drop_results;
 pub(crate) use run::RouteRun;
 pub use run::{DOWNLOADS_MAX, Inputs, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, StepProgress, WorkFile};
+pub use site_wait::SiteChange;
 pub use test_runs::TestSubject;
-pub use values::{NamedValues, RunValues};
+pub use values::RunValues;
 pub(crate) use work_area::RunPlacements;
 pub use work_area::{
     Conclusion, Original, OriginalFate, exposes_decrypted_file, finished_steps, is_in_folder, is_placed, is_same_place,

@@ -13,10 +13,11 @@ use crate::files::{self, Arrival, FileRecord, Provenance, WayIn};
 use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath, GroupName};
 use crate::outcome::Rejection;
+use crate::protocol::Protocol;
 use crate::queue::{self, EventRecord, EventState, FileSubject};
 use crate::routes::{self, ActionKind, RouteInput, Routing, Step};
 use crate::state::State;
-use crate::transfers::{self, Protocol, Transfer, TransferState};
+use crate::transfers::{self, Transfer, TransferState};
 use crate::{FormerAccount, PublishLoop, TooManyFiles, TooManyPublications};
 
 /// The number of times that a file can start the route of a receiver. This ends every loop that repeats no route.
@@ -148,7 +149,7 @@ fn publish_one(
 
 /// Whether the receiver is known to have the file. If the account has several logins, one download does not show that.
 pub(crate) fn is_collected(state: &State, account: &AccountName, file: &FileRecord) -> bool {
-    file.fetched_ms.is_some() && (state.logins_of(account).nth(1).is_none() || !crate::gate::is_active(state))
+    file.fetched_ms.is_some() && (state.logins_of(account).nth(1).is_none() || !crate::legacy::has_gate(state))
 }
 
 /// Whether the sender got the file at the target after this one. A run that was overtaken does not replace it.

@@ -13,7 +13,8 @@ use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId};
 use crate::legacy::LegacyRunChange;
 use crate::names::{AccountName, FilePath};
 use crate::numbered::{numbered, serde_by_number};
-use crate::queue::{EventRecord, FileSubject, StepReport};
+use crate::queue::{EventRecord, FileSubject};
+use crate::step_report::StepReport;
 
 /// The maximum number of files per run. A single command has to list them all.
 pub const RUN_FILES_MAX: usize = 10_000;

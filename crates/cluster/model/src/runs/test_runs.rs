@@ -33,7 +33,7 @@ impl State {
         (node, now_ms): (NodeId, u64),
     ) -> Result<WorkItem, Rejection> {
         self.header.clock_ms = self.header.clock_ms.max(now_ms);
-        self.gate.is_bypassed = true;
+        self.bypasses_gate = true;
         let (lane, start) = (LaneName::of(account), (node, None));
         let id = match subject {
             TestSubject::File(file) => queue::announce_file(self, account, file, start, route, &lane),

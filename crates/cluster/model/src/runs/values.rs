@@ -2,17 +2,13 @@
 //!
 //! Values from the name of the uploaded file follow from the event alone. They are not stored, so reading them costs no log entry.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use super::Runs;
 use super::run::WorkFile;
 use crate::ids::{BlobId, EventId};
 use crate::queue::EventRecord;
-use crate::routes::{ActionKind, NameRegex, Route, Step};
-
-pub type NamedValues = BTreeMap<String, String>;
+use crate::routes::{ActionKind, NameRegex, NamedValues, Route, Step};
 
 /// The values of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -21,9 +21,9 @@ use std::io::{self, Read, Write};
 
 use crate::formats::Release;
 use crate::named::NamedError;
-use crate::queue::Payload;
 use crate::state::State;
 
+use crate::payload::Payload;
 pub(crate) use folders::TreeBuilder;
 use order::PARTS;
 pub(crate) use part::{Part, table_part};

@@ -6,7 +6,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::{OLDEST_VERSION, PlacePayload, SnapshotError, VERSION};
-use crate::queue::Payload;
+use crate::payload::Payload;
 use crate::state::State;
 
 const MAGIC: &[u8; 8] = b"FLOTSNAP";

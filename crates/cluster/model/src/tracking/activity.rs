@@ -5,11 +5,11 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::client::LoginClient;
 use crate::added::{Added, OptionWith};
-use crate::audit::shortened_to;
 use crate::ids::{BlobId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::ordered_map::{OrderedMap, OrderedSet};
-use crate::transfers::Protocol;
+use crate::protocol::Protocol;
+use crate::text::shortened_to;
 
 /// The maximum length of a failure reason or an address.
 const TEXT_BYTES_MAX: usize = 512;

@@ -1,42 +1,13 @@
 //! Retention of partner activity. When the log is full, the account with the most rows loses its oldest row. Refusals only displace other
 //! refusals.
 
-use super::activity::{Activity, ActivityKind};
+use super::activity::Activity;
 use super::feed::add_to_feed;
 use crate::history::{self, Record, Stream};
-use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
-use crate::{expectations, files, legacy, parameter_names, reviews};
+use crate::{legacy, parameter_names};
 
 pub(crate) const ACTIVITY_RETENTION_DEFAULT_S: u64 = 90 * 86_400;
-
-pub(crate) fn record_activity(state: &mut State, rows: &[Activity], now_ms: u64) -> Result<Outcome, Rejection> {
-    state.advance_clock(now_ms);
-    let has_limits = legacy::has_limits(state);
-    let is_kept = |row: &&Activity| row.owner().is_none_or(|account| state.partners.accounts().contains(account));
-    for mut row in rows.iter().filter(is_kept).cloned().collect::<Vec<_>>() {
-        if state.predates_correction(row.at_ms) {
-            row.at_ms = state.header.clock_ms;
-        }
-        crate::links::note_download(state, &mut row);
-        expectations::count_expected_download(state, &row, now_ms);
-        // A fetched file may be replaced or cleaned up, and the recipient of our own link need not be the partner.
-        if let Some(blob) = row.fetched.filter(|_| !row.is_of_staff_link()) {
-            files::note_download(state, &row.account, &row.path, blob, row.at_ms);
-        }
-        match (row.kind, &row.failure) {
-            (ActivityKind::Login, None) => reviews::note_login(state, &row),
-            (_, None) => state.reviews.note_session_use(row.login().unwrap_or(&row.account), row.protocol, row.at_ms),
-            (_, Some(_)) => {}
-        }
-        add_activity(state, if has_limits { row.shortened() } else { row });
-    }
-    // Remove up to twice as many records as were added. If the limit was lowered, the log then shrinks gradually, without a long
-    // pause.
-    let came = if has_limits { rows.iter().map(Activity::records).sum() } else { rows.len() };
-    forget_activity(state, 2 * came + 1);
-    Ok(Outcome::Done)
-}
 
 pub(crate) fn add_activity(state: &mut State, row: Activity) {
     // A node may have collected the row before an erasure.

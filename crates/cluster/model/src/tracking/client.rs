@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::audit::shortened_to;
+use crate::text::shortened_to;
 
 const TEXT_BYTES_MAX: usize = 160;
 

@@ -1,8 +1,8 @@
-//! The commands that concern the activity log and the tracking feed, and the rule that applies each.
+//! The commands that concern the activity log and the tracking feed. `apply` dispatches them.
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Activity, IntegrationName, Outcome, Rejection, State};
+use crate::{Activity, IntegrationName};
 
 /// A command that concerns the activity log and the tracking feed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,13 +17,4 @@ pub enum TrackingCommand {
         reader: IntegrationName,
         position: u64,
     },
-}
-
-impl TrackingCommand {
-    pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
-        match self {
-            Self::RecordActivity { rows, now_ms } => super::record_activity(state, rows, *now_ms),
-            Self::FeedRead { reader, position } => super::feed::feed_read(state, reader, *position),
-        }
-    }
 }

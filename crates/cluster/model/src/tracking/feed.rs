@@ -13,8 +13,8 @@ use crate::history::{self, Stream};
 use crate::ids::TransferId;
 use crate::names::{FilePath, IntegrationName};
 use crate::outcome::{Outcome, Rejection};
-use crate::queue::StepReport;
 use crate::state::State;
+use crate::step_report::StepReport;
 use crate::transfers::{Transfer, TransferState};
 use crate::{NoSuchIntegration, legacy, parameter_names};
 
@@ -132,7 +132,7 @@ impl Tracking {
     }
 }
 
-pub(super) fn feed_read(state: &mut State, reader: &IntegrationName, position: u64) -> Result<Outcome, Rejection> {
+pub(crate) fn feed_read(state: &mut State, reader: &IntegrationName, position: u64) -> Result<Outcome, Rejection> {
     let position = position.min(state.tracking.feed_position());
     let moved = state.tracking.feed_readers.update(reader, |read| *read = position.max(*read));
     moved.ok_or_else(|| NoSuchIntegration { name: reader.clone() })?;

@@ -15,20 +15,19 @@ mod command;
 mod feed;
 pub(crate) mod snapshot;
 
-use crate::apply::Correction;
 use crate::names::{AccountName, IntegrationName};
 use crate::table::Table;
 
+use crate::correction::Correction;
 use activity::ActivityIndex;
 pub use activity::{Activity, ActivityKind, DownloadedFile};
 pub(crate) use activity_retention::{
     ACTIVITY_RETENTION_DEFAULT_S, activity_complete_since_ms, add_activity, evict_activity, forget_activity,
-    record_activity,
 };
 pub use client::{AlgorithmUse, LoginClient, SshAlgorithm};
 pub use command::TrackingCommand;
 pub use feed::{FeedEntry, FeedFact, SentFile, TransferChange};
-pub(crate) use feed::{add_to_feed, track, trim_feed};
+pub(crate) use feed::{add_to_feed, feed_read, track, trim_feed};
 
 /// The activity log and the tracking feed.
 #[derive(Clone, Default)]

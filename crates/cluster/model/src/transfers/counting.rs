@@ -4,12 +4,13 @@ use std::ops::Range;
 
 use super::Transfers;
 use super::report::{Month, MonthlyFigures, ReportRow, Volume, merged, report_start};
-use super::transfer::{Protocol, Transfer};
-use crate::apply::Correction;
-use crate::files::{self, EMPTY_FILE_DELAY_MS, FileRecord};
+use super::transfer::Transfer;
+use crate::correction::Correction;
+use crate::files::{EMPTY_FILE_DELAY_MS, FileRecord};
 use crate::ids::TransferId;
 use crate::names::AccountName;
 use crate::parameters::Parameters;
+use crate::protocol::Protocol;
 use crate::queue::EventRecord;
 use crate::state::State;
 use crate::{parameter_names, partners};
@@ -96,7 +97,7 @@ impl Transfers {
 pub(crate) fn count_new_transfer(state: &mut State, row: &Transfer, is_append: bool) {
     let Transfer { id, account, path, length, protocol, stored_ms, .. } = row;
     let is_unfinished =
-        files::temporary_names(state).contain(path.file_name()) || may_be_placeholder(*protocol, *length);
+        crate::parameters::temporary_names(state).contain(path.file_name()) || may_be_placeholder(*protocol, *length);
     let volume = if is_unfinished || !row.brought_contents() {
         // The row is still needed, because the transfer can fail or get its final name. A published file counts as provided.
         Volume::default()
@@ -115,7 +116,8 @@ pub(crate) fn count_new_transfer(state: &mut State, row: &Transfer, is_append: b
 /// Counts an upload that is about to lose its temporary name. A later detour through a temporary name is not counted again.
 pub(crate) fn count_final_name(state: &mut State, id: TransferId) {
     let is_new = |row: &&Transfer| {
-        files::temporary_names(state).contain(row.path.file_name()) && !may_be_placeholder(row.protocol, row.length)
+        crate::parameters::temporary_names(state).contain(row.path.file_name())
+            && !may_be_placeholder(row.protocol, row.length)
     };
     if let Some(volume) = state.transfers.get(&id).filter(is_new).map(|row| Volume::of_file(row.length)) {
         state.transfers.count_for_transfer(id, |figures| figures.received = figures.received.plus(volume));

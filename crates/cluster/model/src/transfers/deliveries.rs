@@ -15,10 +15,11 @@ use crate::added::OptionWith;
 use crate::files::Receiver;
 use crate::ids::EventId;
 use crate::names::FilePath;
-use crate::queue::{EventRecord, EventState, StepReport, StepResult};
+use crate::queue::{EventRecord, EventState};
 use crate::reconciliation::{LATE_REFUSAL, late_refusals};
 use crate::routes::{Destination, Step};
 use crate::state::State;
+use crate::step_report::{StepReport, StepResult};
 
 /// The part of a run's record that only a delivery has.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -375,7 +376,7 @@ fn recorded(state: &State, row: &Transfer, run: &OtherRun) -> Option<TransferDel
     };
     match state.queue.events().get(&run.event) {
         // The event continues for other files.
-        Some(_) if run.is_over && crate::gate::is_active(state) => {}
+        Some(_) if run.is_over && crate::legacy::has_gate(state) => {}
         Some(event) => (delivery.status, delivery.attempts) = (DeliveryStatus::of_event(event), event.attempt),
         // The note of the end is still in the backlog.
         None if !run.is_over => delivery.status = DeliveryStatus::InProgress,

@@ -8,9 +8,9 @@ use super::file_names::NameScope;
 use super::transfer::Transfer;
 use crate::ids::TransferId;
 use crate::names::FilePath;
-use crate::queue::StepResult;
 use crate::reconciliation::{LATE_REFUSAL, late_refusals};
 use crate::state::State;
+use crate::step_report::StepResult;
 use crate::{DeliveryStatus, Destination, deliveries_of};
 
 /// The deliveries that are listed. The older ones are only counted.

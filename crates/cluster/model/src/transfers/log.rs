@@ -6,12 +6,14 @@ use super::Transfers;
 use super::counting::count_new_transfer;
 use super::marks::keep_if_waiting;
 use super::report::Volume;
-use super::transfer::{Protocol, Transfer, TransferState};
+use super::transfer::{Transfer, TransferState};
 use crate::history::{self, Amendment};
 use crate::ids::{NodeId, TransferId, WorkerId};
 use crate::names::AccountName;
-use crate::queue::{MAX_REPORTS, StepReport, keep_reports};
+use crate::protocol::Protocol;
+use crate::queue::{MAX_REPORTS, keep_reports};
 use crate::state::State;
+use crate::step_report::StepReport;
 use crate::tracking::{self, TransferChange};
 use crate::{as2, parameter_names};
 
@@ -108,7 +110,7 @@ fn is_unrouted_publication(state: &State, row: &Transfer) -> bool {
     !row.brought_contents()
         && row.marked_as() == Some(super::UndeliveredKind::NoRoute)
         && state.file(&row.account, &row.path).is_some_and(|file| file.transfer == row.id)
-        && crate::gate::is_active(state)
+        && crate::legacy::has_gate(state)
 }
 
 /// The oldest finished row that need not stay.
@@ -181,7 +183,7 @@ fn evict(state: &mut State, id: TransferId) {
     state.as2.forget_arrival(row.id);
     as2::forget_dispatches(state, row.id);
     let dead_letter = row.event.filter(|event| state.queue.events().contains(event));
-    if crate::gate::is_active(state) {
+    if crate::legacy::has_gate(state) {
         state.archive.note_eviction(&row, dead_letter);
     } else if let Some(event) = dead_letter {
         state.archive.note_dead_letter(row.id, event);

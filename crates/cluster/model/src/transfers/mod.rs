@@ -42,12 +42,14 @@ mod unit_rows;
 
 use std::ops::Deref;
 
-use crate::apply::Correction;
 use crate::ids::{BlobId, TransferId};
 use crate::names::AccountName;
 use crate::ordered_map::{OrderedMap, OrderedSet};
 use crate::table::Table;
 
+use crate::correction::Correction;
+pub use crate::protocol::Protocol;
+pub use crate::recovery::restore_gaps_ms;
 pub(crate) use counting::{DROPPED_PER_TICK, count_delivery, count_final_name, count_new_transfer};
 pub(crate) use deliveries::note_delivery;
 pub use deliveries::{DeliveryStatus, TransferDelivery, deliveries_of, sites_despite_problem};
@@ -61,12 +63,13 @@ pub(crate) use marks::{
     MarkChange, change_mark, clear_marks_of_selected, keep_fault, note_nothing_left, note_outdated,
     note_replaced_steps, note_unmet_conditions, owed_steps, return_to_log,
 };
+pub use notable::RESTORE_KIND;
 pub use notes::has_waiting_notes;
 pub(crate) use notes::{AddressedNote, TransferNote, send_notes, take_note, track_if_changed, work_on_notes};
 pub(crate) use own_run::{OwnRunChange, note_own_run};
 pub use rejection::TransferRejection;
 pub(crate) use report::check_reports;
-pub use report::{Month, MonthlyFigures, ReportStart, Volume, report_start, restore_gaps_ms};
+pub use report::{Month, MonthlyFigures, ReportStart, Volume, report_start};
 use report::{ReportRow, merged};
 pub(crate) use run_names::{
     carried_by, name_at_site, note_name, note_placed, note_results, note_selection, note_sent, transfer_at,
@@ -75,11 +78,13 @@ pub(crate) use run_names::{
 pub use run_states::reason_of;
 pub(crate) use run_states::{
     abandon_transfers, both_reasons, other_transfers, restart_run, spread_decision, spread_state, spread_success,
+    transfers_of_run,
 };
 pub(crate) use selections::{note_selecting_step, reports_by_transfers};
 pub(crate) use spared_files::{delivered_files, spare_finished_elsewhere};
 pub use status::{TransferNotes, TransferStatus};
-pub use transfer::{Protocol, Transfer, TransferState};
+pub(crate) use transfer::redate_transfer;
+pub use transfer::{Transfer, TransferState};
 pub use undelivered::{
     NotDelivered, UndeliveredKind, accounts_with_too_many_waiting_files, awaited_run, undelivered_kinds, waiting_files,
     waiting_transfers,
@@ -146,7 +151,7 @@ impl Transfers {
         if by.is_forward() {
             self.move_figures(by);
         }
-        self.rows.change_all(|row| by.redate_transfer(row));
+        self.rows.change_all(|row| redate_transfer(row, by));
         self.recent_uploads.change_all(|row| by.redate(&mut row.stored_ms));
         self.report_starts.change_all(|row| by.redate(&mut row.since_ms));
         let month = Month::containing(by.to_ms);

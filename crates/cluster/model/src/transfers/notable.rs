@@ -5,7 +5,6 @@ use super::transfer::Transfer;
 use super::undelivered::UndeliveredKind;
 use crate::ids::TransferId;
 use crate::ordered_map::OrderedSet;
-use crate::recovery::RESTORE_KIND;
 
 /// Derived from the rows, and not stored.
 #[derive(Clone, Default)]
@@ -57,3 +56,6 @@ impl Transfers {
         self.notable.waiting.iter().filter_map(|id| self.rows.get(id))
     }
 }
+
+/// The kind of the entry among a transfer's steps that marks its restore.
+pub const RESTORE_KIND: &str = "restore";

@@ -44,7 +44,7 @@ impl Transfers {
 
 pub(super) fn keep_if_recent(state: &mut State, row: &Transfer) {
     let now_ms = state.clock_ms();
-    if row.stored_ms.saturating_add(KEPT_MS) > now_ms && crate::gate::is_active(state) {
+    if row.stored_ms.saturating_add(KEPT_MS) > now_ms && crate::legacy::has_gate(state) {
         state.transfers.forget_uploads(now_ms, FORGOTTEN_PER_ROW);
         state.transfers.recent_uploads.insert(row.blob, RecentUpload { transfer: row.id, stored_ms: row.stored_ms });
     }

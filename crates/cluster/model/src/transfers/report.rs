@@ -16,7 +16,6 @@ use super::undelivered::UndeliveredKind;
 use crate::ids::TransferId;
 use crate::invariants::Violation;
 use crate::names::AccountName;
-use crate::recovery::{self, FormerCluster};
 use crate::state::State;
 use crate::{legacy, parameter_names};
 
@@ -192,17 +191,6 @@ pub fn report_start(state: &State) -> Option<ReportStart> {
         legacy::has_full_records(state).then_some(ReportStart { since_ms: formats.changed_ms, dropped: None })
     };
     state.transfers.report_starts.get(&()).copied().or_else(upgraded)
-}
-
-/// The periods between a backup and its restore, oldest first. The state has no record of what happened in them.
-pub fn restore_gaps_ms(state: &State) -> Vec<(u64, u64)> {
-    let text = state.parameters.effective(parameter_names::FORMER_CLUSTERS, None).map_or("", |row| row.value.as_str());
-    let former: Vec<FormerCluster> = text.split_whitespace().filter_map(|one| one.parse().ok()).collect();
-    let left_ms = |cluster: u128| former.iter().find(|one| one.id == cluster).map(|one| one.left_ms);
-    // Nothing happens during a planned switch to the reserve.
-    let is_gap = |point: &crate::RestorePoint| recovery::promotion_at(state, point).is_none_or(|one| one.is_forced);
-    let points = recovery::restore_points(state).into_iter().filter(is_gap);
-    points.filter_map(|point| Some(point.gap_ms(left_ms(point.cluster)?))).collect()
 }
 
 /// Compares the counted failures with the transfer log. They are equal until the log drops its first row.

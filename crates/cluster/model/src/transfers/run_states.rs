@@ -8,13 +8,15 @@ use super::log::prune;
 use super::notes::{TransferNote, send_notes, take_note};
 use super::spared_files::{delivered_files, spare_after_refusal, spare_delivered};
 use super::status::OtherRun;
-use super::transfer::{Protocol, Transfer, TransferState};
+use super::transfer::{Transfer, TransferState};
 use crate::added::Added;
 use crate::backlog::Job;
 use crate::ids::{BlobId, EventId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
-use crate::queue::{EventKind, EventRecord, EventState, StepResult};
+use crate::protocol::Protocol;
+use crate::queue::{EventKind, EventRecord, EventState};
 use crate::state::State;
+use crate::step_report::StepResult;
 use crate::tracking::TransferChange;
 use crate::{legacy, runs};
 
@@ -230,4 +232,8 @@ fn add_row_of_run(state: &mut State, event: &EventRecord) -> Option<TransferId> 
     state.transfers.by_blob.insert(blob, id);
     state.transfers.index_transfer(id);
     Some(id)
+}
+
+pub(crate) fn transfers_of_run(state: &State, event: &EventRecord) -> Vec<TransferId> {
+    event.file().map(|file| file.transfer).into_iter().chain(other_transfers(state, event)).collect()
 }

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ids::TransferId;
 use crate::legacy;
-use crate::queue::{EventRecord, StepReport};
+use crate::queue::EventRecord;
 use crate::routes::Step;
 use crate::runs::WorkFile;
 use crate::state::State;
+use crate::step_report::StepReport;
 
 type Selection = (u32, BTreeSet<TransferId>);
 

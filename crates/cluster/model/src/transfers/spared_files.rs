@@ -15,10 +15,11 @@ use super::status::OtherRun;
 use super::transfer::{Transfer, TransferState};
 use super::undelivered::Undelivered;
 use crate::ids::TransferId;
-use crate::queue::{EventKind, EventRecord, EventState, StepResult};
+use crate::queue::{EventKind, EventRecord, EventState};
 use crate::routes::{self, ActionKind, Destination, Step};
 use crate::runs::{self, DeliveryState, SendFollowUp};
 use crate::state::State;
+use crate::step_report::StepResult;
 
 /// The settings of `send` without which a delivery is incomplete.
 #[derive(Default, Deserialize)]
@@ -31,7 +32,7 @@ struct FollowUpSettings {
 /// The event itself, or the run that has started this delivery.
 fn scheduled_run<'a>(state: &'a State, event: &'a EventRecord) -> Option<&'a EventRecord> {
     let run = state.queue.events().get(&event.run_id()).unwrap_or(event);
-    (matches!(run.kind, EventKind::Scheduled { .. }) && crate::gate::is_active(state)).then_some(run)
+    (matches!(run.kind, EventKind::Scheduled { .. }) && crate::legacy::has_gate(state)).then_some(run)
 }
 
 fn delivering_steps<'a>(state: &'a State, event: &'a EventRecord) -> impl Iterator<Item = (u32, &'a Step)> {

@@ -2,60 +2,15 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::NameScope;
 use super::status::TransferNotes;
 use crate::added::{Added, OptionWith};
+use crate::correction::Correction;
 use crate::files::ArrivalNotes;
 use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId, WorkerId};
 use crate::names::{AccountName, FilePath};
-use crate::queue::{StepReport, StepResult};
-
-/// How a file arrived.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Protocol {
-    Https,
-    Webdav,
-    Sftp,
-    Ftps,
-    /// Without TLS. Accounts must allow it explicitly.
-    Ftp,
-    /// The cluster fetched the file from a site.
-    Fetch,
-    As2,
-    /// A `publish` step has given the file to the account, and has started its route.
-    Publish,
-    /// The recipient of a link or of a file request, who has no login.
-    Link,
-    /// An administrator has put the file into the account.
-    Admin,
-    /// A schedule with `passes_on` has fetched the file from the old server.
-    #[serde(rename = "pass-on")]
-    PassOn,
-}
-
-impl Protocol {
-    /// Whether the sender has no login of the account. Such a file needs no route, and takes only one that asks for its protocol.
-    pub fn is_of_visitor(self) -> bool {
-        matches!(self, Self::Link | Self::Admin | Self::PassOn)
-    }
-
-    /// The user-facing name.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Https => "https",
-            Self::Webdav => "webdav",
-            Self::Sftp => "sftp",
-            Self::Ftps => "ftps",
-            Self::Ftp => "ftp",
-            Self::Fetch => "fetch",
-            Self::As2 => "as2",
-            Self::Publish => "publish",
-            Self::Link => "link",
-            Self::Admin => "admin",
-            Self::PassOn => "pass-on",
-        }
-    }
-}
+use crate::protocol::Protocol;
+use crate::step_report::{StepReport, StepResult};
 
 /// A transfer's state, in standard file-transfer terminology.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -185,4 +140,21 @@ impl Transfer {
         let (path, Self { length, protocol, remote, stored_ms, .. }) = (self.sent_as(), self);
         crate::RouteInput { path, length: *length, protocol: *protocol, remote, properties: &None, at_ms: *stored_ms }
     }
+}
+
+pub(crate) fn redate_transfer(row: &mut Transfer, by: Correction) {
+    let steps = row.steps.iter_mut().map(|report| &mut report.started_ms);
+    let times = [&mut row.started_ms, &mut row.stored_ms].into_iter().chain(&mut row.ended_ms).chain(steps);
+    times.for_each(|at_ms| by.redate(at_ms));
+    row.arrival.change(|notes| notes.receivers.iter_mut().for_each(|receiver| by.redate(&mut receiver.at_ms)));
+    row.holds.change(|holds| holds.iter_mut().for_each(|hold| hold.redate(by)));
+    row.notes.change(|notes| {
+        notes.runs.iter_mut().for_each(|run| by.redate(&mut run.since_ms));
+        notes.facts.iter_mut().for_each(|fact| fact.redate(by));
+        for name in &mut notes.names {
+            if let NameScope::Site { sent_ms: Some(at_ms), .. } = &mut name.place {
+                by.redate(at_ms);
+            }
+        }
+    });
 }

@@ -2,12 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::notable::RESTORE_KIND;
 use super::transfer::{Transfer, TransferState};
-use crate::files::{self, TemporaryNames};
 use crate::ids::{BlobId, TransferId};
 use crate::names::AccountName;
 use crate::ordered_map::OrderedMap;
-use crate::recovery::RESTORE_KIND;
+use crate::parameters::TemporaryNames;
 use crate::state::State;
 use crate::table::Table;
 use crate::{legacy, routes};
@@ -290,7 +290,7 @@ pub fn accounts_with_too_many_waiting_files(state: &State) -> impl Iterator<Item
 ///
 /// Rows from before the upgrade to release 0.10 have no marks. If nothing has worked on such a file, today's settings decide.
 pub fn undelivered_kinds(state: &State) -> impl Fn(&Transfer) -> Option<UndeliveredKind> {
-    let names = files::temporary_names(state);
+    let names = crate::parameters::temporary_names(state);
     let marked_since_ms = legacy::marks_since_ms(state);
     move |row: &Transfer| {
         let is_untouched = row.event.is_none()

@@ -7,7 +7,7 @@ use super::transfer::Transfer;
 use crate::administrators::UnitView;
 use crate::ids::EventId;
 use crate::names::FilePath;
-use crate::queue::StepResult;
+use crate::step_report::StepResult;
 
 /// A run has one of these steps before it works on a file that it was not started for.
 const SELECTING_KINDS: [&str; 3] = ["schedule", "select", "wait-for"];

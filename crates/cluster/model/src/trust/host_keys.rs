@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::audit::{AuditAction, audit_action};
 use crate::outcome::{Outcome, Rejection};
 use crate::sealed::Sealed;
 use crate::state::State;
@@ -83,12 +82,4 @@ pub(super) fn change_ssh_host_keys(
     }
     state.advance_clock(now_ms);
     Ok(Outcome::Done)
-}
-
-pub(crate) fn action_for_host_keys(change: &SshHostKeyChange) -> Option<AuditAction> {
-    match change {
-        SshHostKeyChange::Put(key) => audit_action("ssh-host-key.put", &key.algorithm),
-        SshHostKeyChange::Remove { algorithm } => audit_action("ssh-host-key.remove", algorithm),
-        SshHostKeyChange::Begin(_) | SshHostKeyChange::Seal { .. } => None,
-    }
 }

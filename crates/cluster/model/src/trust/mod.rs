@@ -19,7 +19,7 @@ mod rejection;
 mod secret;
 pub(crate) mod snapshot;
 
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::ids::NodeId;
 use crate::indexed_table::IndexedTable;
 use crate::table::Table;
@@ -32,7 +32,6 @@ pub use certificates::{Authority, CertificateRecord, Revocation, SecretRotation,
 pub use command::TrustCommand;
 pub(crate) use company::{await_certificate, company_alias};
 pub use company::{awaits_company_certificate, lacks_company_certificate};
-pub(crate) use host_keys::action_for_host_keys;
 pub use host_keys::{SshHostKey, SshHostKeyChange};
 pub use rejection::TrustRejection;
 

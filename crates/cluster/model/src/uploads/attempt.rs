@@ -5,9 +5,9 @@
 //! `created_ms`. `docs/design/appending-and-resuming.md` describes the full model.
 
 use super::parts::{cancel_upload, drop_upload};
-use super::upload::{LENGTH_UNKNOWN, PartialUpload, UploadId};
+use super::upload::{LENGTH_UNKNOWN, PartialUpload};
 use crate::files::Entry;
-use crate::ids::BlobId;
+use crate::ids::{BlobId, UploadId};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;

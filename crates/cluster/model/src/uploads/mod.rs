@@ -16,19 +16,20 @@ mod upload;
 
 use std::ops::Deref;
 
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::ids::BlobId;
 use crate::names::AccountName;
 use crate::ordered_map::{OrderedMap, OrderedSet};
 use crate::table::Table;
 
+pub use crate::ids::UploadId;
 pub use attempt::{attempt_rows, is_being_replaced, is_free_or_has};
 pub(crate) use attempt::{cancel_for_administrator, end_attempts};
 pub use command::{AppendToUpload, JoinUploads, OpenUpload, UploadCommand};
 pub use parts::has_spare_uploads;
 pub(crate) use parts::{drop_all_of, expire_old};
 pub use rejection::UploadRejection;
-pub use upload::{LENGTH_UNKNOWN, PartialUpload, UPLOAD_PARTS_MAX, UploadId, UploadPart, shared_partial_bytes};
+pub use upload::{LENGTH_UNKNOWN, PartialUpload, UPLOAD_PARTS_MAX, UploadPart, shared_partial_bytes};
 
 /// The unfinished uploads, readable as a table.
 #[derive(Clone, Default)]

@@ -2,10 +2,11 @@
 
 use super::Uploads;
 use super::attempt::{check_marks, lapsed};
-use super::upload::{FINISHED_UPLOADS_MAX, LENGTH_UNKNOWN, PartialUpload, UPLOAD_PARTS_MAX, UploadId, UploadPart};
+use super::upload::{FINISHED_UPLOADS_MAX, LENGTH_UNKNOWN, PartialUpload, UPLOAD_PARTS_MAX, UploadPart};
 use crate::command::EncodedCommand;
 use crate::contents::{self, BlobRecord};
 use crate::files::{self, WayIn};
+use crate::ids::UploadId;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::parameters::Parameters;

@@ -1,8 +1,8 @@
 //! The effects of a change of the configuration on sessions, links and other data that a draft does not see.
 
 use crate::files::SharedFolder;
-use crate::names::{AccountName, GroupName, IntegrationName, KindPattern};
-use crate::reviews::{self, LoginName};
+use crate::names::{AccountName, GroupName, IntegrationName, KindPattern, LoginName};
+use crate::reviews;
 use crate::{State, grants, integrations, partners, routes};
 
 type ScheduleKey = (AccountName, KindPattern);

@@ -11,10 +11,12 @@ mod waits;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::account_import::add_imported;
 use super::batches::{BatchContents, read_batch};
 use super::manual::settle_item;
 use crate::approvals::ComparedCommands;
-use crate::audit::{Author, DraftedRows, Origin};
+use crate::audit::DraftedRows;
+use crate::author::{Author, Origin};
 use crate::{
     ChangeDescriber, Command, CommitBatch, ConfigurationItem, DraftBatch, EncodedCommand, Feature, FileItem,
     ImportAccounts, NewAccount, State, partners,
@@ -197,7 +199,7 @@ impl BatchDraft {
         let after = Arc::make_mut(&mut self.after);
         let by = (&self.key.origin, self.key.credential.as_str());
         after.configuration.postponed = Some(Vec::new());
-        if accounts.is_empty() || partners::add_imported(after, by, &accounts, self.key.staged_ms).is_err() {
+        if accounts.is_empty() || add_imported(after, by, &accounts, self.key.staged_ms).is_err() {
             self.has_ended = true;
             return;
         }

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use super::waits::changes_suspended_schedule;
 use super::{BatchDraft, DraftKey, STEP_LENGTH};
-use crate::approvals::{self, ComparedCommands};
-use crate::audit::Author;
+use crate::approvals::ComparedCommands;
+use crate::author::{Author, EMERGENCY_CREDENTIAL, approvers_in};
 use crate::{Command, CommitBatch, Invite, State};
 
 impl BatchDraft {
@@ -15,8 +15,8 @@ impl BatchDraft {
     pub(super) fn uncompared(&self) -> Option<&[Command]> {
         let credential = &self.key.credential;
         let may_be_held = self.before.approvals.policy().is_some()
-            && approvals::approvers_in(credential).is_none()
-            && !credential.starts_with(approvals::EMERGENCY_CREDENTIAL);
+            && approvers_in(credential).is_none()
+            && !credential.starts_with(EMERGENCY_CREDENTIAL);
         if !may_be_held || !self.has_ended {
             return None;
         }

@@ -2,7 +2,7 @@
 
 use super::{SMALL_BATCH_MAX, inputs};
 use crate::integrations::Provisioning;
-use crate::{Command, Feature, Invite, State, audit};
+use crate::{Command, Feature, Invite, State};
 
 /// Moves the invitations of a large batch to its end. The first one ends the draft, and no other command depends on them.
 pub fn order_for_draft(commands: &mut [Command]) {
@@ -22,7 +22,8 @@ pub fn upload_waits(state: &State, commands: &[Command]) -> Vec<String> {
     if !state.formats().has(Feature::DraftedBatches) {
         waits.push(format!("uploads wait for all {count} changes, because the upgrade is unfinished"));
     } else if let Some(first) = changes.iter().position(|command| !inputs::can_apply(state, command)) {
-        let action = audit::action_of(changes[first]).map(|action| format!("{} {}", action.operation, action.subject));
+        let action =
+            crate::apply::action_of(changes[first]).map(|action| format!("{} {}", action.operation, action.subject));
         waits.push(format!(
             "uploads wait for the changes from '{}' on ({} of {count})",
             action.unwrap_or_default(),

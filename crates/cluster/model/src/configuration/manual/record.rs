@@ -8,12 +8,12 @@ use super::fields::{ENTRIES, EXISTS, Fields, SSH_KEYS, fields_of_item, holds_key
 use super::item::ConfigurationItem;
 use super::review::overwritten_digests;
 use super::{ManualChange, ManualChanges, is_partner};
-use crate::audit::shortened_to;
 use crate::command::Command;
 use crate::configuration::Configuration;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 use crate::table::row_digest;
+use crate::text::shortened_to;
 use crate::{BatchRefused, Feature, PutAccount, SettleItems, StageBatch, legacy};
 
 /// The former values that are kept for one field: the first one, and the latest ones.

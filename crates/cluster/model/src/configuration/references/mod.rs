@@ -29,11 +29,10 @@ use crate::{
 
 pub(crate) use later_accounts::has_lost_references;
 pub use later_accounts::{is_later_account, later_accounts_of};
-pub(crate) use mentions::Mention;
 pub use pending::{PendingUsers, pending_users};
 pub use users::{
-    RouteInUse, Users, missing_accounts, routes_in_use, routes_of_account, routes_to_any_account, senders_to,
-    users_of_account, users_of_group, users_of_integration,
+    Users, missing_accounts, routes_of_account, routes_to_any_account, senders_to, users_of_account, users_of_group,
+    users_of_integration,
 };
 
 /// The start of every placeholder for a partner's value.

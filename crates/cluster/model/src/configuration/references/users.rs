@@ -4,12 +4,12 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::Arc;
 
-use super::{Mention, PARTNER, Reference, of_expectation, of_settings};
+use super::{PARTNER, Reference, of_expectation, of_settings};
+use crate::mention::Mention;
 use crate::names::{AccountName, GroupName, IntegrationName, KindPattern};
 use crate::queue::EventKind;
-use crate::routes::{self, Route, Step};
+use crate::routes::{self, Route, RouteInUse, Step, routes_in_use};
 use crate::state::State;
 
 /// The number of users that a message names.
@@ -43,9 +43,6 @@ impl fmt::Display for Users {
     }
 }
 
-/// A route in use, with its account and its kind. A shared route has no account, and an account's main route no kind.
-pub type RouteInUse<'a> = (Option<&'a AccountName>, Option<&'a KindPattern>, &'a Arc<Route>);
-
 fn names(steps: &[Step], name: &str, is_account: bool) -> bool {
     let is_meant = |found: &Reference| found.name == name && found.kind.is_none() == is_account;
     steps.iter().any(|step| step.may_name(name) && step.references().iter().any(is_meant))
@@ -64,13 +61,6 @@ impl Route {
             None => format!("the route of {account}"),
         }
     }
-}
-
-/// All routes and schedules, including the shared ones.
-pub fn routes_in_use(state: &State) -> impl Iterator<Item = RouteInUse<'_>> {
-    let main = state.routes.file_routes().iter().map(|(account, route)| (Some(account), None, route));
-    let own = state.routes.kind_routes().iter().map(|((account, kind), route)| (Some(account), Some(kind), route));
-    main.chain(own).chain(state.routes.shared_routes().iter().map(|(kind, row)| (None, Some(kind), &row.route)))
 }
 
 impl routes::Routes {

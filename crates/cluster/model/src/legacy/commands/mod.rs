@@ -14,7 +14,8 @@ use crate::ids::{EventId, Sha256};
 use crate::members::{MemberRole, ZoneName};
 use crate::names::{AccountName, GroupName, IntegrationName, KindPattern, LaneName};
 use crate::partners::StoredSetting;
-use crate::queue::{Payload, Priority};
+use crate::payload::Payload;
+use crate::queue::Priority;
 use crate::trust::Authority;
 use crate::{FileStored, ParameterChange, ResolveAnswer};
 

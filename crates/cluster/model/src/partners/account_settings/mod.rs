@@ -5,7 +5,9 @@
 //! | `table` | the declaration of each setting |
 //! | `review` | the settings that the access review shows |
 //! | `value` | the types that a setting can have |
+//! | `choices` | the values of settings with a fixed choice |
 
+mod choices;
 mod review;
 mod table;
 mod value;
@@ -14,10 +16,11 @@ use super::folder_rights::Right;
 use super::group::PartnerGroup;
 use crate::files::SharedFolder;
 use crate::names::{AccountName, GroupName, IntegrationName};
+use crate::protocol::Protocol;
 use crate::state::State;
 use crate::table::Table;
-use crate::transfers::Protocol;
 
+pub use choices::{Flow, LinkPolicy, UnroutedFiles};
 pub use table::StoredSetting;
 
 /// The maximum total size of all texts in one account's settings.

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::AccountSettings;
+use super::choices::{LinkPolicy, UnroutedFiles};
 use super::value::SettingValue;
 use crate::configuration::access::{
     AccessDeclaration, NO_ACCESS_EFFECT, Rule, SetRule, protects_accounts, protects_other,
@@ -13,8 +14,7 @@ use crate::named::is_default;
 use crate::names::{GroupName, IntegrationName};
 use crate::partners::declared_folders::DeclaredFolder;
 use crate::partners::folder_rights::FolderRights;
-use crate::routes::UnroutedFiles;
-use crate::transfers::Protocol;
+use crate::protocol::Protocol;
 
 /// An entry has the variant and its type, then:
 ///
@@ -157,7 +157,7 @@ account_settings! {
     LoginsOnly(bool): find_own is_logins_only
         => "is_logins_only", protects_accounts(Rule::Required).open_to_delegates();
     /// The people who may make links and file requests for the account.
-    Links(Option<crate::links::LinkPolicy>): find_inherited links
+    Links(Option<LinkPolicy>): find_inherited links
         => "links", protects_accounts(Rule::Levels(&["off", "staff", "all"]));
     /// Further names under which this login can log in. The first is its name at the old server.
     Aliases(Vec<String>): find_own aliases

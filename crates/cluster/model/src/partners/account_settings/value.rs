@@ -1,11 +1,11 @@
 //! The types that a setting can have.
 
+use super::choices::{LinkPolicy, UnroutedFiles};
 use crate::files::SharedFolder;
 use crate::names::{GroupName, IntegrationName};
 use crate::partners::declared_folders::DeclaredFolder;
 use crate::partners::folder_rights::FolderRights;
-use crate::routes::UnroutedFiles;
-use crate::transfers::Protocol;
+use crate::protocol::Protocol;
 
 /// The value of a setting. Its default means that the setting is not set.
 pub trait SettingValue: Default + PartialEq {
@@ -55,7 +55,7 @@ impl SettingValue for Option<UnroutedFiles> {
     }
 }
 
-impl SettingValue for Option<crate::links::LinkPolicy> {
+impl SettingValue for Option<LinkPolicy> {
     type View<'a> = Self;
 
     fn view(value: Option<&Self>) -> Self {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use flotilla_cipher::{CipherError, DataKey, decrypt, encrypt};
 
-use crate::queue::payload::Payload;
+use crate::payload::Payload;
 
 /// Keeps event data from being read as the contents of a file, and the reverse. An event has no id yet when its data is encrypted.
 const CONTEXT: &[u8] = b"flotilla event data";

@@ -1,7 +1,7 @@
 //! Counts events by the key of their data, so that `apply` knows without a search whether a key is still needed.
 
 use crate::ordered_map::OrderedMap;
-use crate::queue::payload::Payload;
+use crate::payload::Payload;
 
 /// `None` counts clear data. Zero counts have no entry.
 #[derive(Clone, Default, PartialEq)]

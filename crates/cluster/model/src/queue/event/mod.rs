@@ -19,12 +19,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::payload::Payload;
-use super::work::StepReport;
 use crate::ids::{BlobId, EventId, NodeId, SessionId, Sha256, TransferId};
 use crate::interned::Shared;
 use crate::names::{EventKey, FilePath, KindName, KindPattern};
+use crate::payload::Payload;
 use crate::routes::Route;
+use crate::step_report::StepReport;
 
 pub use encryption::DataKeySource;
 pub use header::EventHeader;

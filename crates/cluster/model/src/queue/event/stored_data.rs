@@ -7,7 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use super::{FileSubject, Subject};
 use crate::added::OptionWith;
 use crate::ids::EventId;
-use crate::queue::payload::{Payload, StoredBytes};
+use crate::payload::{Payload, StoredBytes};
 
 impl StoredBytes {
     /// Attaches the recorded key. Refuses a length that data within [`Payload::MAX_LENGTH`] cannot have.

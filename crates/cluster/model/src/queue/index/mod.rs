@@ -19,6 +19,7 @@ use crate::names::{AccountName, EventKey};
 use crate::ordered_map::{OrderedMap, OrderedSet};
 use crate::state::State;
 
+use super::site_lines::SiteLines;
 pub(crate) use lines::Lines;
 use runs::EventSets;
 pub(crate) use scheduling::choose;
@@ -69,7 +70,7 @@ pub(crate) struct QueueIndex {
     retried: OrderedSet<EventId>,
     /// Events with an ordering key, in order.
     pub(crate) ordered: OrderedSet<(AccountName, EventKey, EventId)>,
-    pub(crate) site_lines: crate::integrations::SiteLines,
+    pub(crate) site_lines: SiteLines,
     pub(crate) lanes: OrderedMap<LaneId, LaneIndex>,
     /// The total size of all event data, before encryption.
     pub(crate) bytes: u64,

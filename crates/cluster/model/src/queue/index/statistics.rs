@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::scheduling::open_to;
 use crate::ids::{EventId, LaneId, NodeId};
+use crate::mention::Mention;
 use crate::names::{AccountName, LaneName};
 use crate::outcome::Rejection;
 use crate::parameters::Parameters;
@@ -211,6 +212,6 @@ pub struct QueueBounds {
 pub fn lane_is_named(state: &State, name: &LaneName) -> bool {
     let of_account =
         AccountName::parse(name.as_str()).is_ok_and(|account| state.partners.accounts().contains(&account));
-    let mut routes = state.routes.mentioning(crate::configuration::Mention::account(name.as_str()));
+    let mut routes = state.routes.mentioning(Mention::account(name.as_str()));
     of_account || routes.any(|(.., route)| route.lane.as_ref() == Some(name))
 }

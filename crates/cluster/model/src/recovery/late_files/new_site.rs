@@ -6,14 +6,15 @@ use super::old_site::{NamedPlaces, OldSiteState, RunsOfTransfers, own_file};
 use super::omission::Omission;
 use super::receivers::FormerReceiver;
 use super::runs::RunMerge;
-use crate::files::{self, FileRecord};
+use crate::files::FileRecord;
 use crate::ids::{EventId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
-use crate::queue::{EventRecord, EventState, StepReport, StepResult};
-use crate::recovery::former_cluster::{FormerCluster, end_of_skipped_ids};
+use crate::parameters::{FormerCluster, end_of_skipped_ids};
+use crate::queue::{EventRecord, EventState};
 use crate::recovery::promotion::reason_for_holding;
 use crate::runs;
 use crate::state::State;
+use crate::step_report::{StepReport, StepResult};
 use crate::transfers::{KnownName, NameScope, Transfer};
 
 /// Both sites, as the comparison sees them.
@@ -118,7 +119,8 @@ impl<'a> Sites<'a> {
 
     /// Whether the reserve knew the transfer under its temporary name only.
     pub(super) fn is_named_late(&self, old_row: &Transfer) -> bool {
-        let is_temporary = |row: &Transfer| files::temporary_names(&self.old.state).contain(row.path.file_name());
+        let is_temporary =
+            |row: &Transfer| crate::parameters::temporary_names(&self.old.state).contain(row.path.file_name());
         !is_temporary(old_row) && self.new.transfers.get(&old_row.id).is_some_and(is_temporary)
     }
 
@@ -128,7 +130,7 @@ impl<'a> Sites<'a> {
         let (old, new) = (&self.old.state, self.new);
         let mut uploads: BTreeMap<(&AccountName, Sha256), Vec<&Transfer>> = BTreeMap::new();
         // An upload that still has its temporary name may never be finished.
-        let is_temporary = |row: &Transfer| files::temporary_names(new).contain(row.path.file_name());
+        let is_temporary = |row: &Transfer| crate::parameters::temporary_names(new).contain(row.path.file_name());
         for (_, row) in new.transfers.range(first_own_transfer(self.old)..).filter(|(_, row)| !row.is_run()) {
             uploads.entry((&row.account, row.sha256)).or_default().push(row);
         }

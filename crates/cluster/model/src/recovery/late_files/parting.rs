@@ -8,9 +8,8 @@ use crate::NotTheOldSite;
 use crate::formats::Feature;
 use crate::ids::NodeId;
 use crate::outcome::Rejection;
-use crate::recovery::former_cluster::{FormerCluster, former_clusters};
+use crate::parameters::{FormerCluster, former_clusters, restore_points};
 use crate::recovery::promotion::{Promotion, promotions};
-use crate::recovery::restore_point::restore_points;
 use crate::state::State;
 
 /// The recovery that has left an old cluster behind.

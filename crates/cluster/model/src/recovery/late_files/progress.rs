@@ -10,10 +10,11 @@ use serde::Serialize;
 
 use super::old_site::OldSiteState;
 use crate::ids::TransferId;
-use crate::queue::{EventRecord, EventState, StepReport, StepResult};
+use crate::queue::{EventRecord, EventState};
 use crate::recovery::waits_after_restore;
 use crate::routes::{ActionKind, Step};
 use crate::runs::DeliveryState;
+use crate::step_report::{StepReport, StepResult};
 use crate::transfers::{NameScope, Transfer};
 
 /// One step that passes a file, or news of it, to somebody else.

@@ -5,7 +5,8 @@ use super::new_site::Sites;
 use super::omission::Omission;
 use crate::ReceiverKey;
 use crate::names::{AccountName, GroupName};
-use crate::routes::{ActionKind, Step, all_routes_of, matches_pattern, with_wildcards};
+use crate::routes::{ActionKind, Step, all_routes_of, with_wildcards};
+use crate::text::matches_pattern;
 
 /// An account that has a name or a variable only at the new site.
 pub(super) struct FormerReceiver {

@@ -9,7 +9,7 @@ use super::runs::RunMerge;
 use super::tables::LateRemark;
 use crate::files::QuarantinedFile;
 use crate::ids::{BlobId, TransferId};
-use crate::queue::{StepReport, StepResult};
+use crate::step_report::{StepReport, StepResult};
 
 impl Planner<'_> {
     /// Whether the new site's scanner has refused the upload for the same reason, and a person has since released or deleted it.

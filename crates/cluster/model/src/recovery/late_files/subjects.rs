@@ -37,6 +37,7 @@ impl OldSiteState {
             integrations: _, reviews: _, migration: _, trust: _,
             // These belong to the old site's nodes and log.
             header: _, members: _, encryption: _, recovery: _, backlog: _, limits: _, is_repaired: _,
+            bypasses_gate: _,
         } = &self.state;
         let left_ms = self.promotion.left_ms;
         report.add(

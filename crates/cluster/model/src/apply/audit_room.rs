@@ -1,9 +1,10 @@
 //! With `Audit.whenFull=refuse` or four eyes, administrators' rows stay, and an overfull log stops routine work instead.
 
-use crate::parameter_names::{AUDIT_WHEN_FULL, MAX_AUDIT_RECORDS};
+use crate::audit::keeps_all_rows;
+use crate::parameter_names::MAX_AUDIT_RECORDS;
 use crate::{
-    AddLink, AdministratorRole, BatchRefused, BeginImport, Command, Feature, Invite, MakeFolder, PutAccount,
-    PutExpectation, RecordOperation, Rejection, RevokeApiToken, RevokeGrant, State, approvals,
+    AddLink, AdministratorRole, BatchRefused, BeginImport, Command, Invite, MakeFolder, PutAccount, PutExpectation,
+    RecordOperation, Rejection, RevokeApiToken, RevokeGrant, State, approvals,
 };
 
 /// The multiple of `Audit.maxRecords` at which routine work stops. Warnings begin below the limit itself.
@@ -11,16 +12,11 @@ const ROUTINE_FACTOR: u64 = 2;
 /// The multiple at which lower roles can only withdraw access, so that their rows cannot fill the memory.
 const LOWER_ROLES_FACTOR: u64 = 4;
 
-pub(super) fn keeps_all_rows(state: &State) -> bool {
-    let refuses = state.parameters.effective(AUDIT_WHEN_FULL, None).is_some_and(|row| row.value == "refuse");
-    (refuses || state.approvals.policy().is_some()) && state.formats().has(Feature::StaffPermits)
-}
-
 /// Fails if the log has no room for the command's row. Only listed commands can fail for an administrator, because an incident
 /// may need any other.
 pub fn check_room(state: &State, role: AdministratorRole, command: &Command) -> Result<(), Rejection> {
     let limit = state.parameters.audit_rows_max();
-    let rows = state.audit.index.of_administrators.len() as u64 + state.audit.index.extra_rows_of_administrators;
+    let rows = state.audit.rows_of_administrators();
     if rows < limit.saturating_mul(ROUTINE_FACTOR) || !keeps_all_rows(state) {
         return Ok(());
     }

@@ -1,34 +1,13 @@
 //! Chooses between a partner's own routes and those that pass its files on to the old server. One setting switches both, so each file
 //! takes exactly one of the two ways.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
+use super::{ActionKind, Route, Step, file_routes};
 use crate::names::AccountName;
-use crate::routes::{ActionKind, Route, Step, file_routes};
+use crate::partners::Flow;
+use crate::protocol::Protocol;
 use crate::state::State;
-use crate::transfers::Protocol;
-
-/// The server that processes a partner's files.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Flow {
-    /// Only routes and schedules with `passes_on` apply.
-    Old,
-    /// The partner's other routes and schedules apply, as for a partner that was never elsewhere.
-    Moved,
-}
-
-impl Flow {
-    pub const ALL: [Self; 2] = [Self::Old, Self::Moved];
-
-    /// The user-facing name.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Old => "old",
-            Self::Moved => "moved",
-        }
-    }
-}
 
 #[derive(Default, Deserialize)]
 #[serde(default)]

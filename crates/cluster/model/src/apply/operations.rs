@@ -1,12 +1,12 @@
 //! The operation and the subject under which the audit log files each command of a user.
 
-use super::attributed::{AuditAction, audit_action};
-use super::evidence_changes::action_for_audit_log;
+use crate::audit::{AuditAction, action_for_audit_log, audit_action};
 use crate::change::{in_ranges, of_node};
 use crate::command::Command;
-use crate::partners::action_for_access;
+use crate::names::AccountName;
+use crate::partners::SshAccessChange;
 use crate::routes::SharedRouteChange;
-use crate::trust::{AcmeChange, action_for_host_keys};
+use crate::trust::{AcmeChange, SshHostKeyChange};
 use crate::{
     AddAdministratorCertificate, AdmitMember, CancelUpload, ChangeAcmeCertificate, ChangeAuditLog, ChangeEncryption,
     ChangeErasure, ChangeEvents, ChangeReserve, ChangeSharedRoutes, ChangeSshAccess, ChangeSshHostKeys,
@@ -183,5 +183,30 @@ pub(crate) fn action_of(command: &Command) -> Option<AuditAction> {
         C::Trust(ChangeAcmeCertificate { alias, change: AcmeChange::Renew, .. }) => audit_action("acme.renew", alias),
         C::Trust(ChangeAcmeCertificate { alias, change: AcmeChange::Forget, .. }) => audit_action("acme.remove", alias),
         _ => None,
+    }
+}
+
+pub(crate) fn action_for_host_keys(change: &SshHostKeyChange) -> Option<AuditAction> {
+    match change {
+        SshHostKeyChange::Put(key) => audit_action("ssh-host-key.put", &key.algorithm),
+        SshHostKeyChange::Remove { algorithm } => audit_action("ssh-host-key.remove", algorithm),
+        SshHostKeyChange::Begin(_) | SshHostKeyChange::Seal { .. } => None,
+    }
+}
+
+/// Describes a user's change for the audit log.
+pub(crate) fn action_for_access(account: &AccountName, change: &SshAccessChange) -> Option<AuditAction> {
+    match change {
+        SshAccessChange::PutKey(key) => audit_action("ssh-key.put", format!("{} of {account}", key.fingerprint)),
+        SshAccessChange::RemoveKey { fingerprint } => {
+            audit_action("ssh-key.remove", format!("{fingerprint} of {account}"))
+        }
+        SshAccessChange::EnrolFactor { .. } => audit_action("partner-factor.enrol", account),
+        SshAccessChange::SpendCode { .. } => audit_action("partner-factor.confirm", account),
+        SshAccessChange::RemoveFactor => audit_action("partner-factor.remove", account),
+        SshAccessChange::SwitchOnFactor { .. } => audit_action("partner-factor.switch-on", account),
+        SshAccessChange::SetRecoveryCodes { .. } => audit_action("partner-factor.renew-codes", account),
+        SshAccessChange::SpendRecoveryCode { .. } => audit_action("partner-factor.recover", account),
+        SshAccessChange::SealFactor { .. } => None,
     }
 }

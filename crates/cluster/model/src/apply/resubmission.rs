@@ -1,24 +1,21 @@
 //! Runs the route of a received file again. The archive supplies the file if it is gone, and the history or the archive its transfer.
 
-use super::ends::finish_event;
-use super::event::{EventKind, EventRecord, EventState, FileSubject};
-use super::journal::EventEnd;
-use super::publish::announce_file;
 use crate::ids::{EventId, NodeId, TransferId};
 use crate::names::LaneName;
 use crate::outcome::{Outcome, Rejection};
-use crate::routes::{self, RouteInput};
+use crate::queue::{EventEnd, EventKind, EventRecord, EventState, FileSubject, announce_file, finish_event};
+use crate::routes::RouteInput;
 use crate::state::State;
-use crate::tracking::{self, TransferChange};
-use crate::transfers::{self, MarkChange, Transfer, TransferNote, TransferState, Undelivered};
+use crate::tracking::TransferChange;
+use crate::transfers::{MarkChange, Transfer, TransferNote, TransferState, Undelivered};
 use crate::{
     ContentsGone, NoRoute, NoSuchMember, NoSuchTransfer, NotRouted, WrongEventState, gate, history, holds, legacy,
-    partners,
+    partners, routes, tracking, transfers,
 };
 
 /// Creates a new event if the contents still exist, so that webhook receivers do not mistake it for a retry of the old one. An existing
 /// dead letter is discarded.
-pub(super) fn resubmit_transfer(
+pub(crate) fn resubmit_transfer(
     state: &mut State,
     (id, recorded): (TransferId, Option<&Transfer>),
     node: NodeId,
@@ -52,16 +49,16 @@ pub(super) fn resubmit_transfer(
     return_row(state, &row, recorded, former);
     if legacy::has_arrivals(state) {
         let owed = former
-            .and_then(|former| state.queue.events.get(&former))
+            .and_then(|former| state.queue.events().get(&former))
             .map(|former| transfers::owed_steps(state, former));
         transfers::change_mark(state, id, MarkChange::new_steps(owed.unwrap_or_default(), &route.steps));
     }
     // A row from the archive gets its failure back only in the log.
-    let has_failed = gate::is_active(state) && state.transfers.get(&id).is_some_and(|row| row.state.is_failure());
+    let has_failed = legacy::has_gate(state) && state.transfers.get(&id).is_some_and(|row| row.state.is_failure());
     // The route of a stopped link has made all of its deliveries.
     let is_delivered = matches!(row.mark(), None | Some(Undelivered::LinkSuspended | Undelivered::LinkWithdrawn));
     let was_processed = row.state == TransferState::Processed && !has_failed && is_delivered && former.is_none();
-    let may_be_held = gate::is_active(state) || route.steps.iter().any(|step| matches!(step.kind(), "guard" | "hold"));
+    let may_be_held = legacy::has_gate(state) || route.steps.iter().any(|step| matches!(step.kind(), "guard" | "hold"));
     let file = FileSubject { path: row.path, blob: row.blob, length: row.length, sha256: row.sha256, transfer: id };
     gate::note_resubmission(state, id, &route);
     let event = announce_file(state, &row.account, file, (node, None), route, &lane);
@@ -95,7 +92,7 @@ fn return_row(state: &mut State, row: &Transfer, recorded: Option<&Transfer>, fo
     history::recall(state, row.id, recorded);
     if !state.transfers.contains(&row.id) {
         // The monthly figures still count the failure with which the row has left the log, until the resubmission ends it.
-        let archived = state.archive.received(row.id).filter(|_| gate::is_active(state));
+        let archived = state.archive.received(row.id).filter(|_| legacy::has_gate(state));
         let has_failed = archived.map_or(former.is_some(), |(_, file)| file.is_counted_as_failed());
         let counted_as = if has_failed { TransferState::FailedSubtransmission } else { row.state };
         state.transfers.add(Transfer { state: counted_as, ..row.clone() });
@@ -104,8 +101,8 @@ fn return_row(state: &mut State, row: &Transfer, recorded: Option<&Transfer>, fo
 
 /// The transfer's event, which must have failed for good if it still exists.
 fn dead_letter_of(state: &State, row: &Transfer) -> Result<Option<EventId>, Rejection> {
-    let mut events: Vec<_> = row.event.and_then(|event| state.queue.events.get(&event)).into_iter().collect();
-    if gate::is_active(state) {
+    let mut events: Vec<_> = row.event.and_then(|event| state.queue.events().get(&event)).into_iter().collect();
+    if legacy::has_gate(state) {
         // A row from the archive or the history may not name the file's latest run.
         let runs = state.queue.events_of_contents(row.blob).filter(|event| event.account == row.account);
         events.extend(runs.filter(|event| event.file().is_some_and(|file| file.transfer == row.id)));
@@ -119,7 +116,7 @@ fn dead_letter_of(state: &State, row: &Transfer) -> Result<Option<EventId>, Reje
 fn check_replaceable(state: &State, event: &EventRecord) -> Result<(), Rejection> {
     let words = match &event.state {
         EventState::Dead { .. } => match state.runs.awaited_deliveries(event).first() {
-            Some(delivery) if gate::is_active(state) => {
+            Some(delivery) if legacy::has_gate(state) => {
                 format!(
                     "dead, but its delivery is unfinished: let event {delivery} finish, or retry or discard it first"
                 )
