@@ -244,7 +244,7 @@ mod tests {
         let sources = [
             include_str!("../../../cluster/model/src/approvals/gate.rs"),
             include_str!("../../../cluster/model/src/approvals/decisions.rs"),
-            include_str!("../../../cluster/model/src/audit/operations.rs"),
+            include_str!("../../../cluster/model/src/apply/operations.rs"),
             include_str!("../../../cluster/model/src/apply/clock_confirmation.rs"),
             include_str!("../../../cluster/model/src/audit/record.rs"),
             include_str!("../../../cluster/model/src/audit/evidence_changes.rs"),

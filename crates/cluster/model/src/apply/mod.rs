@@ -1,4 +1,4 @@
-//! Passes each command to its subject, and keeps the log's time. A rejected command changes nothing, because all checks precede the first change.
+//! Passes each command to its subject, dispatches the reactions that span subjects, and keeps the log's time. A rejected command changes nothing, because all checks precede the first change.
 //!
 //! | file | subject |
 //! |---|---|
@@ -35,9 +35,8 @@ use crate::command::Command;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 use crate::{ChangeRun, CreateCluster, PutAccount, PutPartnerGroup, StageBatch, backlog, recovery};
-use contents::with_contents;
 
-pub(crate) use attributed::{attributed, carried_out, carried_out_with};
+pub(crate) use attributed::{carried_out, carried_out_with};
 pub use audit_room::check_room;
 pub(crate) use closed_site::check_site_open;
 pub(crate) use operations::action_of;
@@ -79,12 +78,12 @@ impl State {
             C::SetClockBack { now_ms, by_ms } => self.set_clock_back(*now_ms, *by_ms),
             C::SetClockDoubt { doubt, now_ms } => self.set_clock_doubt(*doubt, *now_ms),
             C::Attributed { origin, credential, command, now_ms } => {
-                attributed(self, (origin, credential), command, *now_ms)
+                attributed::attributed(self, (origin, credential), command, *now_ms)
             }
             // These are only valid inside `Attributed`, which writes to the audit log.
             C::IfVersion { .. } | C::Once { .. } | C::ChangeApprovals(_) => Err(Rejection::NestedCommand),
             C::WithContents { ciphertext, carried, command } => {
-                with_contents(self, *ciphertext, carried.as_ref(), command)
+                contents::with_contents(self, *ciphertext, carried.as_ref(), command)
             }
             C::Members(command) => command.apply(self),
             C::Trust(command) => command.apply(self),

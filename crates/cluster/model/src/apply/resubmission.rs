@@ -3,7 +3,9 @@
 use crate::ids::{EventId, NodeId, TransferId};
 use crate::names::LaneName;
 use crate::outcome::{Outcome, Rejection};
-use crate::queue::{EventEnd, EventKind, EventRecord, EventState, FileSubject, announce_file, finish_event};
+use crate::queue::{
+    EventEnd, EventKind, EventRecord, EventStart, EventState, FileSubject, announce_file, finish_event,
+};
 use crate::routes::RouteInput;
 use crate::state::State;
 use crate::tracking::TransferChange;
@@ -61,7 +63,7 @@ pub(crate) fn resubmit_transfer(
     let may_be_held = legacy::has_gate(state) || route.steps.iter().any(|step| matches!(step.kind(), "guard" | "hold"));
     let file = FileSubject { path: row.path, blob: row.blob, length: row.length, sha256: row.sha256, transfer: id };
     gate::note_resubmission(state, id, &route);
-    let event = announce_file(state, &row.account, file, (node, None), route, &lane);
+    let event = announce_file(state, &row.account, file, EventStart::immediate(node), route, &lane);
     if was_processed && may_be_held {
         state.runs.change_notes(event, |notes| notes.additions.change(|added| added.repeats_processed = true));
     }

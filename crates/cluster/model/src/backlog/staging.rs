@@ -147,7 +147,7 @@ pub(crate) fn stage_part<T: Stageable>(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     state.advance_clock(now_ms);
-    crate::configuration::forget_draft_of(state, change);
+    crate::configuration::forget_draft_of(&mut state.configuration, change);
     state.backlog.drop_staged_parts::<T>(|staged| (staged.change, staged.part) == (change, part));
     let staged: Vec<u64> = state.backlog.staged_parts::<T>().map(|(number, _)| number).collect();
     if staged.len() >= T::PARTS_MAX {

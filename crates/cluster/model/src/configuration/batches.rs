@@ -217,7 +217,7 @@ pub(crate) fn commit_batch(
     let mut next = state.clone();
     next.advance_clock(now_ms);
     next.backlog.unstage_change::<EncodedCommand>(batch);
-    forget_draft_of(&mut next, batch);
+    forget_draft_of(&mut next.configuration, batch);
     let drafted = draft.map(|draft| draft.adopt(&mut next)).unwrap_or_default();
     let mut describer = crate::ChangeDescriber::default();
     for command in commands.iter().skip(drafted.commands) {

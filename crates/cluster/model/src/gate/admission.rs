@@ -244,7 +244,7 @@ fn stop(state: &mut State, event: &EventRecord, step: u32, ruling: Ruling, reque
         return Outcome::Stopped { wait: ruling.wait };
     } else {
         holds::hold_run(state, event, step, request);
-        note_objections(state, event.id, ruling.objections.into_keys());
+        note_objections(&mut state.gate, event.id, ruling.objections.into_keys());
     }
     STOPPED
 }

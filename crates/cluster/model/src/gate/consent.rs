@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::copies::RunEnd;
-use super::coverage::coverage_in_words;
-use super::expiry;
+use super::coverage::{coverage_in_words, released_recipients};
 use super::flights::FlightTerm;
 use super::lost_periods::is_unaccounted;
 use super::objection::Objection;
 use super::passage::Recipient;
 use super::standing::{Bar, OpenHold, is_shared, track};
+use super::{Gate, expiry};
 use crate::holds::transfers_held_by;
 use crate::ids::{EventId, TransferId};
 use crate::legacy::has_gate;
@@ -64,13 +64,13 @@ pub(crate) fn is_later_repetition(state: &State, other: &EventRecord, seen: Even
         && earlier_copies(state, other).count > 0
 }
 
-pub(super) fn note_objections(state: &mut State, event: EventId, all: impl Iterator<Item = (Objection, TransferId)>) {
+pub(super) fn note_objections(gate: &mut Gate, event: EventId, all: impl Iterator<Item = (Objection, TransferId)>) {
     let mut by_file: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for (objection, file) in all {
         by_file.entry(file).or_default().insert(objection);
     }
     for (file, objections) in by_file {
-        state.gate.change_standing(file, |row| match row.holds.iter_mut().rfind(|hold| hold.event == event) {
+        gate.change_standing(file, |row| match row.holds.iter_mut().rfind(|hold| hold.event == event) {
             Some(hold) => hold.objections = objections,
             None => row.holds.push(OpenHold { event, objections, copies: 0 }),
         });
@@ -318,6 +318,7 @@ pub(crate) fn note_release(state: &mut State, event: &EventRecord, hold: &crate:
     unjudged.retain(|file| objections_to(state, *file, event.id).any(|one| *one == Objection::Unjudged));
     crate::guards::remember_unjudged(state, event, &unjudged);
 
+    let listed = released_recipients(state, event);
     for file in transfers_of_run(state, event) {
         if !state.gate.standings.contains(&file) {
             continue;
@@ -325,6 +326,10 @@ pub(crate) fn note_release(state: &mut State, event: &EventRecord, hold: &crate:
         let mut overruled: BTreeSet<_> = objections_to(state, file, event.id).cloned().collect();
         if held.contains(&file) && !may_hide_new_copy(state, file, event) {
             overruled.extend(repetitions_of(state, file, event.run_id()).into_iter().filter(is_meant));
+        }
+        let doubts: Vec<u64> = overruled.iter().filter_map(Objection::recovery_doubt).collect();
+        for doubt in doubts {
+            overruled.extend(listed.iter().cloned().map(|recipient| Objection::Listed { doubt, recipient }));
         }
         state.gate.change_standing(file, |row| {
             row.holds.retain(|hold| hold.event != event.id);

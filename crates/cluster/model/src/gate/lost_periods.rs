@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::Gate;
 use super::collectors::{guarded_collectors, pending_hops};
 use super::objection::Objection;
 use super::passage::{Departure, Passage};
@@ -34,17 +35,17 @@ pub(crate) fn may_doubt_run(state: &State, event: &EventRecord) -> bool {
 }
 
 /// Marks a file that a former cluster may have fetched too.
-pub(crate) fn note_refetched_file(state: &mut State, file: TransferId, blob: BlobId) {
-    state.gate.change_standing(file, |row| {
+pub(crate) fn note_refetched_file(gate: &mut Gate, file: TransferId, blob: BlobId) {
+    gate.change_standing(file, |row| {
         row.may_be_refetched = true;
         row.add_contents([blob]);
     });
 }
 
 /// Marks an upload that has the bytes of a restored late file.
-pub(crate) fn note_late_twin(state: &mut State, file: &crate::FileRecord, late: TransferId) {
+pub(crate) fn note_late_twin(gate: &mut Gate, file: &crate::FileRecord, late: TransferId) {
     if !super::standing::is_shared(file.transfer) {
-        state.gate.change_standing(file.transfer, |row| {
+        gate.change_standing(file.transfer, |row| {
             row.late_twin = Some(late);
             row.add_contents([file.blob]);
         });
@@ -60,7 +61,7 @@ pub(crate) fn note_run_by_name(state: &mut State, file: TransferId, blob: BlobId
         && !super::standing::is_shared(file)
         && !state.gate.is_guarded(file)
     {
-        note_refetched_file(state, file, blob);
+        note_refetched_file(&mut state.gate, file, blob);
         state.gate.change_standing(file, |row| row.is_processed = false);
     }
 }

@@ -11,6 +11,7 @@ use super::objection::Objection;
 use super::passage::Passage;
 use super::ruling::Judge;
 
+use super::Gate;
 use crate::ids::{EventId, Sha256, TransferId};
 use crate::indexed_table::IndexedRow;
 use crate::names::{AccountName, FilePath};
@@ -94,7 +95,7 @@ pub(crate) fn note_places(
         }
     }
     for (key, place) in places {
-        set_place(state, key, place);
+        set_place(&mut state.gate, key, place);
     }
 }
 
@@ -113,10 +114,10 @@ fn digest_in_use(state: &State, own: Sha256, aliases: &[&str], path: &FilePath) 
 }
 
 /// Resets the row of a file that is due. The record of its temporary file stays.
-pub(super) fn set_place(state: &mut State, key: FlightKey, place: Option<SitePlace>) {
-    let upload = state.gate.flights.remove(&key).and_then(|flight| flight.only_upload());
+pub(super) fn set_place(gate: &mut Gate, key: FlightKey, place: Option<SitePlace>) {
+    let upload = gate.flights.remove(&key).and_then(|flight| flight.only_upload());
     if place.is_some() || upload.is_some() {
-        state.gate.flights.insert(key, Flight { place, ..upload.unwrap_or_default() });
+        gate.flights.insert(key, Flight { place, ..upload.unwrap_or_default() });
     }
 }
 

@@ -1,5 +1,6 @@
 //! Twins in shared folders. A download passes no gate and leaves no record, so the guard itself holds the second file.
 
+use super::Gate;
 use super::consent::note_objections;
 use super::objection::Objection;
 use crate::ids::TransferId;
@@ -32,7 +33,7 @@ pub(crate) fn collectable_twin(state: &State, event: &EventRecord) -> Option<Tra
 }
 
 /// Makes the guard's hold one that no bulk release ends.
-pub(crate) fn note_collectable_twin(state: &mut State, event: &EventRecord, twin: TransferId) {
+pub(crate) fn note_collectable_twin(gate: &mut Gate, event: &EventRecord, twin: TransferId) {
     let objection = event.file().map(|own| (Objection::Continues { file: twin }, own.transfer));
-    note_objections(state, event.id, objection.into_iter());
+    note_objections(gate, event.id, objection.into_iter());
 }

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::lost_periods::is_unaccounted;
-use super::short_digest_of;
 use super::standing::{Bar, is_shared, track};
+use super::{Gate, short_digest_of};
 use crate::files::{FileRecord, Folder, Walk};
 use crate::ids::TransferId;
 use crate::legacy::has_gate;
@@ -134,9 +134,9 @@ pub(crate) fn note_resubmission(state: &mut State, file: TransferId, route: &Rou
 }
 
 /// Bars a file that a partner has put within the reach of a guarded route without starting it.
-pub(crate) fn note_unchecked_name(state: &mut State, file: &FileRecord, route: &Route) {
-    if route.has_guard() && !state.gate.is_guarded(file.transfer) && !is_shared(file.transfer) {
-        state.gate.change_standing(file.transfer, |row| {
+pub(crate) fn note_unchecked_name(gate: &mut Gate, file: &FileRecord, route: &Route) {
+    if route.has_guard() && !gate.is_guarded(file.transfer) && !is_shared(file.transfer) {
+        gate.change_standing(file.transfer, |row| {
             row.bar = row.bar.or(checks_of(route).map(|checks| Bar::Unchecked { checks }));
             row.add_contents([file.blob]);
         });

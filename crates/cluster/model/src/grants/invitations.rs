@@ -120,7 +120,7 @@ pub(super) fn invite(
     if super::makers::leaver_behind_address(state, login).is_some() {
         // The inviter now answers for the address.
         let maker = super::CredentialMaker::of(state, by);
-        crate::partners::note_contact_maker(state, maker, login);
+        crate::partners::note_contact_maker(&mut state.partners, maker, login);
     }
     if let Some((former, _)) = state.grants.invitation_of(account, login) {
         forget(state, former);

@@ -305,7 +305,7 @@ pub(crate) fn decide(state: &mut State, event: &EventRecord, step: u32, check: &
         let request =
             HoldRequest { reason: joined(&reasons), earlier: request.earlier.or(Some(twin)), repeats_step: false };
         holds::hold_run(state, event, step, &request);
-        gate::note_collectable_twin(state, event, twin);
+        gate::note_collectable_twin(&mut state.gate, event, twin);
     } else if !verdict.reasons.is_empty() {
         holds::hold_run(state, event, step, &request);
     }

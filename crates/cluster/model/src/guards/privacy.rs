@@ -1,7 +1,7 @@
 //! The memory of removed accounts and of erased records. Fingerprints stay, so that neither lets a payment pass twice.
 
 use super::remembered::{RememberedFile, Slot};
-use super::{GuardMemory, SeriesKey};
+use super::{GuardMemory, Guards, SeriesKey};
 use crate::formats::Feature;
 use crate::names::AccountName;
 use crate::state::State;
@@ -51,25 +51,30 @@ pub(crate) fn has_names_to_erase(state: &State) -> bool {
 }
 
 /// Erases the account's names in the next remembered files. Returns the position at which to continue.
-pub(crate) fn erase_judged_names(state: &mut State, account: &AccountName, until_ms: u64, from: u64) -> Option<u64> {
-    if !state.guards.entries_of_accounts.contains(account) {
+pub(crate) fn erase_judged_names(guards: &mut Guards, account: &AccountName, until_ms: u64, from: u64) -> Option<u64> {
+    if !guards.entries_of_accounts.contains(account) {
         return None;
     }
-    let before = state.guards.files.clone();
+    let before = guards.files.clone();
     let mut rows = before.range(Slot(from)..);
     for (slot, row) in rows.by_ref().take(VISITED_MAX) {
         let file = RememberedFile::unpack(row).filter(|file| file.account == *account && file.judged_ms <= until_ms);
         if let Some(file) = file {
             let erased = RememberedFile { name: ERASED.to_owned(), ..file };
-            state.guards.files.insert(*slot, postcard::to_stdvec(&erased).unwrap_or_default().as_slice().into());
+            guards.files.insert(*slot, postcard::to_stdvec(&erased).unwrap_or_default().as_slice().into());
         }
     }
     rows.next().map(|(slot, _)| slot.0)
 }
 
 /// Like [`erase_judged_names`], for imported files.
-pub(crate) fn erase_imported_names(state: &mut State, account: &AccountName, until_ms: u64, from: u64) -> Option<u64> {
-    let before = state.guards.imported.clone();
+pub(crate) fn erase_imported_names(
+    guards: &mut Guards,
+    account: &AccountName,
+    until_ms: u64,
+    from: u64,
+) -> Option<u64> {
+    let before = guards.imported.clone();
     for (visited, (key, row)) in before.range((from.to_be_bytes(), None)..).enumerate() {
         // A position has one row for each account, and a command finishes at least its first position.
         let position = u64::from_be_bytes(key.0);
@@ -77,7 +82,7 @@ pub(crate) fn erase_imported_names(state: &mut State, account: &AccountName, unt
             return Some(position);
         }
         if let Some(erased) = row.erased(account, until_ms) {
-            state.guards.imported.insert(*key, erased);
+            guards.imported.insert(*key, erased);
         }
     }
     None

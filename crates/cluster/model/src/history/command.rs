@@ -55,7 +55,7 @@ impl HistoryCommand {
         match self {
             Self::BeginHistory { now_ms } => retention::begin(state, *now_ms),
             Self::RecordSegment { change, now_ms } => recording::record_segment(state, change, *now_ms),
-            Self::NoteSegment { contents, finding } => recording::note_segment(state, *contents, finding),
+            Self::NoteSegment { contents, finding } => recording::note_segment(&mut state.history, *contents, finding),
             Self::NoteHistoryFailure { failure } => {
                 state.history.heads.update(&(), |head| head.failure = failure.clone().map(shortened));
                 Ok(Outcome::Done)

@@ -144,7 +144,7 @@ fn replace(state: &mut State, change: &SegmentChange) {
         state.history.put_segment(segment.clone());
     }
     if change.expired_ms > 0 {
-        note_expiry(state, stream, change.expired_ms);
+        note_expiry(&mut state.history, stream, change.expired_ms);
         encryption::note_deletion(state);
     }
     crate::tracking::trim_feed(state);
@@ -160,18 +160,18 @@ pub(super) fn drop_staged(state: &mut State, until_ms: u64) {
 }
 
 pub(super) fn note_segment(
-    state: &mut State,
+    history: &mut HistoryTables,
     contents: BlobId,
     finding: &SegmentFinding,
 ) -> Result<Outcome, Rejection> {
-    let mut row = state.history.take_segment(contents).ok_or(NoSuchBlob)?;
+    let mut row = history.take_segment(contents).ok_or(NoSuchBlob)?;
     match finding {
         SegmentFinding::Sound { erasure } => {
-            (row.erasure, row.damage) = (row.erasure.max(state.history.last_erasure().min(*erasure)), None);
+            (row.erasure, row.damage) = (row.erasure.max(history.last_erasure().min(*erasure)), None);
         }
         SegmentFinding::Damaged(reason) => row.damage = Some(shortened(reason.clone())),
     }
-    state.history.put_segment(row);
+    history.put_segment(row);
     Ok(Outcome::Done)
 }
 

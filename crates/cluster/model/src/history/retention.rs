@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 
 use super::recording::drop_staged;
-use super::{Head, Stream};
+use super::{Head, HistoryTables, Stream};
 use crate::outcome::{Outcome, Rejection};
 use crate::parameter_names::{ACTIVITY_RETENTION, FEED_RETENTION, HISTORY_RETENTION};
 use crate::state::State;
@@ -89,9 +89,9 @@ pub(super) fn begin(state: &mut State, now_ms: u64) -> Result<Outcome, Rejection
 }
 
 /// Remembers that records before this time are gone, in case the retention is raised again.
-pub(super) fn note_expiry(state: &mut State, stream: Stream, before_ms: u64) {
-    if before_ms > state.history.stream_head(stream).expired_ms {
-        state.history.change_stream_head(stream, |head| head.expired_ms = before_ms);
+pub(super) fn note_expiry(history: &mut HistoryTables, stream: Stream, before_ms: u64) {
+    if before_ms > history.stream_head(stream).expired_ms {
+        history.change_stream_head(stream, |head| head.expired_ms = before_ms);
     }
 }
 
@@ -115,7 +115,7 @@ pub(crate) fn expire(state: &mut State) {
             state.history.take_segment(contents);
             encryption::release_now(state, contents);
             if touched_ms < before_ms {
-                note_expiry(state, stream, touched_ms + 1);
+                note_expiry(&mut state.history, stream, touched_ms + 1);
             }
         }
         let oldest = state.history.losses.range((stream, 0)..=(stream, u64::MAX)).next();
@@ -123,7 +123,7 @@ pub(crate) fn expire(state: &mut State) {
             && newest_ms < before_ms
         {
             state.history.losses.remove(&key);
-            note_expiry(state, stream, newest_ms + 1);
+            note_expiry(&mut state.history, stream, newest_ms + 1);
         }
     }
 }

@@ -323,7 +323,7 @@ fn change_entry(state: &mut State, account: &AccountName, change: &ImportChange)
             if is_missing {
                 files::add_folder(state, account, path, state.header.clock_ms)?;
             }
-            files::date_folder(state, account, path, *modified_ms);
+            files::date_folder(&mut state.files, account, path, *modified_ms);
         }
     }
     Ok(())

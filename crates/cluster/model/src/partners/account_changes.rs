@@ -6,6 +6,7 @@ use super::account_settings::{AccountSettings, StoredSetting};
 use super::group::changed_settings;
 use super::login::address_of;
 use super::vacancies::note_vacancies;
+use crate::author::Author;
 use crate::configuration::FollowUpEffect;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection, check_version};
@@ -101,33 +102,36 @@ pub(crate) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
 }
 
 /// Records the author of the login's password and mail address, if they have changed since `former`.
-pub(crate) fn note_makers(state: &mut State, former: &State, author: &str, name: &AccountName) {
-    note_password_maker(state, former, author, name);
+pub(crate) fn note_makers(state: &mut State, former: &State, author: Author<'_>, name: &AccountName) {
+    note_password_maker(&mut state.partners, former, author, name);
     let address = |side: &State| side.login(name).and_then(|login| login.mail()).map(str::to_ascii_lowercase);
     if address(state) != address(former) {
-        note_contact_maker(state, crate::grants::CredentialMaker::of(former, author), name);
+        note_contact_maker(&mut state.partners, crate::grants::CredentialMaker::of_author(former, author), name);
         FollowUpEffect::ForgetOrphanedInvitation(name.clone()).request(state);
     }
 }
 
-pub(crate) fn note_contact_maker(state: &mut State, maker: Option<crate::grants::CredentialMaker>, name: &AccountName) {
+pub(crate) fn note_contact_maker(
+    partners: &mut Partners,
+    maker: Option<crate::grants::CredentialMaker>,
+    name: &AccountName,
+) {
     let maker = maker.map(Box::new);
-    let Some(mut row) = state.partners.login_row(name).filter(|row| row.contact_maker != maker).cloned() else {
+    let Some(mut row) = partners.login_row(name).filter(|row| row.contact_maker != maker).cloned() else {
         return;
     };
     row.contact_maker = maker;
-    let table = if row.login.is_some() { &mut state.partners.logins } else { &mut state.partners.accounts };
+    let table = if row.login.is_some() { &mut partners.logins } else { &mut partners.accounts };
     table.insert(row);
 }
 
-fn note_password_maker(state: &mut State, former: &State, author: &str, name: &AccountName) {
-    let Some(maker) = crate::grants::CredentialMaker::of(former, author) else { return };
+fn note_password_maker(partners: &mut Partners, former: &State, author: Author<'_>, name: &AccountName) {
+    let Some(maker) = crate::grants::CredentialMaker::of_author(former, author) else { return };
     let old = former.partners.login_row(name).map(|row| &row.password);
-    let changed =
-        state.partners.login_row(name).filter(|row| row.password.hash().is_some() && old != Some(&row.password));
+    let changed = partners.login_row(name).filter(|row| row.password.hash().is_some() && old != Some(&row.password));
     let Some(mut row) = changed.cloned() else { return };
     row.password_record.maker = Some(Box::new(maker));
-    let table = if row.login.is_some() { &mut state.partners.logins } else { &mut state.partners.accounts };
+    let table = if row.login.is_some() { &mut partners.logins } else { &mut partners.accounts };
     table.insert(row);
 }
 

@@ -46,7 +46,7 @@ use timers::redate_event;
 pub use crate::payload::{Payload, PayloadFile, WeakPayload};
 pub use crate::step_report::{StepReport, StepResult};
 pub use command::{EventAction, QueueCommand, ResolveAnswer};
-pub use deduplication::{RememberedKey, remembers_keys_for_ms};
+pub use deduplication::{RememberedKey, forgets_keys_early, remembers_keys_for_ms};
 pub(crate) use deduplication::{forget_keys, forget_keys_of};
 pub(crate) use ends::{bury_event, finish_event, finish_event_sparing, mark_outcome_unknown, return_leases};
 pub(crate) use event::EventRow;
@@ -71,7 +71,7 @@ pub(crate) use leases::{
 pub(crate) use mail::{MailKind, queue_mail};
 pub use new_event::NewEvent;
 pub(crate) use operations::{change_events, revive_event, set_lane};
-pub(crate) use publish::{add_event, announce, announce_file, publish_events};
+pub(crate) use publish::{EventStart, add_event, announce, announce_file, publish_events};
 pub use rejection::QueueRejection;
 pub use site_lines::SiteWait;
 pub(crate) use timers::{expire_events, run_timers};

@@ -174,7 +174,7 @@ pub(crate) fn revive_event(state: &mut State, event: &EventRecord, next_step: u3
     }
     crate::outcomes::note_restart(state, event);
     state.runs.set_file_fault(event.id, None);
-    gate::forget_places(state, event.id);
+    gate::forget_places(&mut state.gate, event.id);
     if let Some(route) = route {
         transfers::note_replaced_steps(state, event, &route.steps);
         crate::recovery::doubt_other_steps(state, event, route);

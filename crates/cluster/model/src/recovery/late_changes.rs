@@ -206,7 +206,7 @@ fn take_late_effect(state: &mut State, origin: &LateOrigin, effect: &LateEffect)
             crate::grants::adopt_suspended(state, &grant)?;
         }
         LateEffect::Metadata(late) => late.restore(state)?,
-        LateEffect::DoubtFiles(files) => super::late_runs::doubt_files(state, files),
+        LateEffect::DoubtFiles(files) => super::late_runs::doubt_files(&mut state.recovery, files),
         LateEffect::AccountForLostPeriod => account_for_lost_period(state, &origin.former),
         LateEffect::SuspendSchedules(account) => super::late_runs::hold_selections(state, account),
     }

@@ -172,10 +172,10 @@ pub(super) fn hold_selections(state: &mut State, account: &AccountName) {
     }
 }
 
-pub(super) fn doubt_files(state: &mut State, files: &BTreeSet<TransferId>) {
+pub(super) fn doubt_files(recovery: &mut Recovery, files: &BTreeSet<TransferId>) {
     for file in files {
         let record = LateRecord { source: 0, placed: 0, removed: 0, remarks: Vec::new() };
-        state.recovery.late.restored.insert(LateKey::DoubtedFile(*file), record);
+        recovery.late.restored.insert(LateKey::DoubtedFile(*file), record);
     }
 }
 

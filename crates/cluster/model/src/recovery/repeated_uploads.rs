@@ -53,7 +53,7 @@ pub(crate) fn note_repeated_upload(state: &mut State, arrival: &Arrival<'_>) {
     let earlier = LateKey::Repeatable(digest, TransferId(0))..LateKey::Repeatable(digest, file.transfer);
     let found = restored.range(earlier).find(|(_, record)| is_current(state, record)).map(|(key, _)| *key);
     if let Some(LateKey::Repeatable(_, late)) = found {
-        crate::gate::note_late_twin(state, file, late);
+        crate::gate::note_late_twin(&mut state.gate, file, late);
         // An upload that still has its temporary name may be abandoned, and begin again.
         if !is_temporary(state, arrival.path) {
             state.recovery.late.restored.remove(&LateKey::Repeatable(digest, late));

@@ -183,7 +183,7 @@ pub(crate) fn await_deliveries(state: &mut State, id: EventId) -> bool {
 
 /// Blocks a run again after its failure steps, if they have run because of a delivery.
 pub(crate) fn await_failed_deliveries(state: &mut State, id: EventId) -> bool {
-    take_reporting(state, id) && await_deliveries(state, id)
+    take_reporting(&mut state.runs, id) && await_deliveries(state, id)
 }
 
 /// Drops the failure steps that the gate holds, if no delivery is failed any more. A delivery that was given up still counts as failed.
@@ -207,17 +207,17 @@ pub(crate) fn drop_held_fallback(state: &mut State, id: EventId) -> bool {
     await_failed_deliveries(state, id)
 }
 
-fn take_reporting(state: &mut State, id: EventId) -> bool {
-    let Some(branches) = state.runs.branches(id).filter(|branches| branches.is_reporting).cloned() else {
+fn take_reporting(runs: &mut Runs, id: EventId) -> bool {
+    let Some(branches) = runs.branches(id).filter(|branches| branches.is_reporting).cloned() else {
         return false;
     };
-    state.runs.set_branches(id, Some(Branches { is_reporting: false, ..branches }));
+    runs.set_branches(id, Some(Branches { is_reporting: false, ..branches }));
     true
 }
 
 /// Tells the run of a delivery that has become a dead letter.
 pub(crate) fn note_dead_letter(state: &mut State, id: EventId) {
-    take_reporting(state, id);
+    take_reporting(&mut state.runs, id);
     let run = state.queue.events().get(&id).and_then(|event| event.delivery()?.run);
     if let Some(run) = run {
         change_branch(state, run, id, None);

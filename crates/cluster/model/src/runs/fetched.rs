@@ -115,14 +115,14 @@ pub(super) fn store_fetched(
     let stored = files::record_file(state, &command, target.modified_at(modified_ms));
     if let Outcome::FileStored { transfer, .. } = stored {
         if may_repeat {
-            crate::gate::note_old_fetch(state, transfer, command.blob);
+            crate::gate::note_old_fetch(&mut state.gate, transfer, command.blob);
         }
         if state.runs.take_mark(FetchedFile::UNCERTAIN_DOWNLOADS, command.sha256) {
-            crate::gate::note_uncertain_download(state, transfer, command.blob);
+            crate::gate::note_uncertain_download(&mut state.gate, transfer, command.blob);
         }
         let is_doubted = crate::recovery::take_fetch_doubt(state, event, step, key.1, modified_ms);
         if is_doubted {
-            crate::gate::note_refetched_file(state, transfer, command.blob);
+            crate::gate::note_refetched_file(&mut state.gate, transfer, command.blob);
         }
     }
     Ok(())

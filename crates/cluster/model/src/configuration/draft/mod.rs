@@ -11,12 +11,14 @@ mod waits;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::Configuration;
 use super::account_import::add_imported;
 use super::batches::{BatchContents, read_batch};
 use super::manual::settle_item;
-use crate::approvals::ComparedCommands;
+use crate::approvals::{ComparedCommands, co_makers};
 use crate::audit::DraftedRows;
 use crate::author::{Author, Origin};
+use crate::grants::CredentialMaker;
 use crate::{
     ChangeDescriber, Command, CommitBatch, ConfigurationItem, DraftBatch, EncodedCommand, Feature, FileItem,
     ImportAccounts, NewAccount, State, partners,
@@ -44,6 +46,7 @@ pub(super) struct DraftKey {
     is_import: bool,
     origin: Origin,
     credential: String,
+    co_makers: Vec<CredentialMaker>,
 }
 
 impl DraftKey {
@@ -67,6 +70,7 @@ impl DraftKey {
             is_import: commands.is_none(),
             origin: by.0.clone(),
             credential: by.1.to_owned(),
+            co_makers: co_makers(state, &by.0.who, by.1),
         })
     }
 }
@@ -127,7 +131,9 @@ impl BatchDraft {
         };
         // A new account must be younger than the removal of its namesake.
         let clock_ms = key.staged_ms.max(key.after_requests_ms).max(state.partners.after_vacancies_ms());
-        let before = Arc::new(inputs::copy_of(state, clock_ms));
+        let mut before = inputs::copy_of(state, clock_ms);
+        before.configuration.drafted_co_makers = Some(key.co_makers.clone());
+        let before = Arc::new(before);
         Some(Self {
             key,
             contents,
@@ -267,12 +273,12 @@ pub(super) fn continue_draft(state: &mut State, by: Author<'_>, batch: u128, par
 pub(crate) fn adopt_import(state: &mut State, by: Author<'_>, import: u128, parts: u32) -> usize {
     let key = DraftKey::of(state, by, import, parts).filter(|key| key.is_import);
     let draft = key.and_then(|key| BatchDraft::kept_or_new(state, key));
-    forget_draft_of(state, import);
+    forget_draft_of(&mut state.configuration, import);
     draft.map_or(0, |draft| draft.adopt(state).accounts)
 }
 
-pub(crate) fn forget_draft_of(state: &mut State, batch: u128) {
-    state.configuration.draft.take_if(|draft| draft.key.batch == batch);
+pub(crate) fn forget_draft_of(configuration: &mut Configuration, batch: u128) {
+    configuration.draft.take_if(|draft| draft.key.batch == batch);
 }
 
 pub(crate) fn forget_abandoned_draft(state: &mut State) {
