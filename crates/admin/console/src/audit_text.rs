@@ -249,8 +249,6 @@ mod tests {
             include_str!("../../../cluster/model/src/audit/record.rs"),
             include_str!("../../../cluster/model/src/audit/evidence_changes.rs"),
             include_str!("../../../cluster/model/src/configuration/batches.rs"),
-            include_str!("../../../cluster/model/src/partners/ssh.rs"),
-            include_str!("../../../cluster/model/src/trust/host_keys.rs"),
             include_str!("../../../node/src/setup/recover/mod.rs"),
             include_str!("../../rest/src/resources/route_test.rs"),
             include_str!("../../rest/src/resources/sync.rs"),

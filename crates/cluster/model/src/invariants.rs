@@ -7,7 +7,6 @@ use crate::backlog::Job;
 use crate::contents::Change;
 use crate::files::{Entry, TIME_MAX_MS, Walk};
 use crate::ids::BlobId;
-use crate::inventory::references;
 use crate::names::FilePath;
 use crate::queue::{self, EventRecord, EventState, QueueIndex};
 use crate::state::State;
@@ -240,7 +239,7 @@ fn check_contents(state: &State) -> Result<(), Violation> {
             *count = if row.change == Change::Added { *count - 1 } else { *count + 1 };
         }
     }
-    references(state).for_each(|one| *references.entry(one.blob).or_default() += 1);
+    crate::inventory::references(state).for_each(|one| *references.entry(one.blob).or_default() += 1);
     let references: BTreeMap<_, _> =
         references.into_iter().map(|(contents, count)| (state.contents.blob_of(contents), count)).collect();
     let rows: BTreeMap<_, _> = state.contents.iter().map(|(id, blob)| (*id, i64::from(blob.references))).collect();

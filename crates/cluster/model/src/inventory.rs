@@ -147,7 +147,7 @@ impl PassingReferences {
     /// Reads the unfinished uploads, runs, AS2 messages and links, and the quarantine.
     pub fn of(state: &State) -> Self {
         let mut counts = BTreeMap::new();
-        references::passing_references(state).for_each(|one| *counts.entry(one.blob).or_default() += 1);
+        passing_references(state).for_each(|one| *counts.entry(one.blob).or_default() += 1);
         Self(counts)
     }
 

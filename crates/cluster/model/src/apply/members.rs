@@ -39,7 +39,7 @@ impl MemberCommand {
     }
 }
 
-pub(crate) fn node_started(state: &mut State, command: &NodeStarted) -> Result<Outcome, Rejection> {
+fn node_started(state: &mut State, command: &NodeStarted) -> Result<Outcome, Rejection> {
     let NodeStarted { node, session, now_ms, .. } = command;
     let member = state.members.get(node).ok_or(NoSuchMember { node: *node })?;
     let same = member.session == Some(*session);
@@ -52,7 +52,7 @@ pub(crate) fn node_started(state: &mut State, command: &NodeStarted) -> Result<O
     Ok(Outcome::Done)
 }
 
-pub(crate) fn node_lost(
+fn node_lost(
     state: &mut State,
     node: NodeId,
     session: SessionId,
@@ -66,7 +66,7 @@ pub(crate) fn node_lost(
     Ok(Outcome::Done)
 }
 
-pub(crate) fn remove_member(state: &mut State, node: NodeId, now_ms: u64) -> Result<Outcome, Rejection> {
+fn remove_member(state: &mut State, node: NodeId, now_ms: u64) -> Result<Outcome, Rejection> {
     let member = state.members.get(&node).cloned().ok_or(NoSuchMember { node })?;
     state.members.check_others_serve(node)?;
     state.members.check_quorum_without(&member)?;

@@ -1,4 +1,5 @@
-//! Passes each command to its subject, dispatches the reactions that span subjects, and keeps the log's time. A rejected command changes nothing, because all checks precede the first change.
+//! Passes each command to its subject, dispatches the reactions that span subjects, and keeps the log's time.
+//! A rejected command changes nothing, because all checks precede the first change.
 //!
 //! | file | subject |
 //! |---|---|

@@ -35,7 +35,7 @@ impl PartnerCommand {
     }
 }
 
-pub(crate) fn remove_account(state: &mut State, name: &AccountName) -> Result<Outcome, Rejection> {
+fn remove_account(state: &mut State, name: &AccountName) -> Result<Outcome, Rejection> {
     if !state.partners.accounts().contains(name) {
         return Err(NoSuchAccount { name: name.clone() }.into());
     }
@@ -78,7 +78,7 @@ pub(crate) fn remove_account(state: &mut State, name: &AccountName) -> Result<Ou
     Ok(Outcome::Done)
 }
 
-pub(crate) fn remove_partner_group(
+fn remove_partner_group(
     state: &mut State,
     name: &GroupName,
     expected_version: Option<u64>,
@@ -102,7 +102,7 @@ pub(crate) fn remove_partner_group(
 }
 
 /// Runs `apply`, which changes the login `name`, and restarts the clock of each of its account's logins that can log in again.
-pub(crate) fn restarting_clocks(
+fn restarting_clocks(
     state: &mut State,
     name: &AccountName,
     apply: impl FnOnce(&mut State) -> Result<Outcome, Rejection>,

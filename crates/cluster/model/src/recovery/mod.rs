@@ -57,7 +57,7 @@ pub use late_files::{
     LATE_CHANGES_MAX, LateChange, LateChanges, LateDelivery, LateDeliveryState, LateItem, LateKey, LatePlan,
     LateRecord, LateRemark, LateTables, LateVerdict, OldSiteState, Parting, StageLateContents,
 };
-pub(crate) use late_files::{LateRun, LateTransfer};
+pub(crate) use late_files::LateRun;
 pub(crate) use late_runs::doubt_selected_copies;
 pub use lost_period::{GuardsDoubt, doubted_senders, guards_doubt, last_skipped_transfer, trust_guards};
 pub(crate) use lost_period::{

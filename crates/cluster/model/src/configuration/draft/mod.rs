@@ -21,7 +21,7 @@ use crate::author::{Author, Origin};
 use crate::grants::CredentialMaker;
 use crate::{
     ChangeDescriber, Command, CommitBatch, ConfigurationItem, DraftBatch, EncodedCommand, Feature, FileItem,
-    ImportAccounts, NewAccount, State, partners,
+    ImportAccounts, NewAccount, State,
 };
 
 pub(crate) use follow_ups::FollowUpEffect;
