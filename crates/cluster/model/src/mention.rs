@@ -9,6 +9,7 @@ pub(crate) struct Mention(u64);
 impl Mention {
     /// The term of a `publish` step that has neither a fixed account nor a group.
     pub(crate) const ANY_ACCOUNT: Self = Self(0);
+    pub(crate) const SHARE_STEP: Self = Self(1);
 
     /// An account, or a lane: each account has a lane of its name.
     pub(crate) fn account(name: &str) -> Self {
@@ -17,6 +18,11 @@ impl Mention {
 
     pub(crate) fn group(name: &str) -> Self {
         Self(row_digest(&"group", &name))
+    }
+
+    /// A person who has set a credential or a contact address.
+    pub(crate) fn maker(name: &str) -> Self {
+        Self(row_digest(&"maker", &name))
     }
 
     /// The name that a partner has in AS2 messages.

@@ -9,7 +9,7 @@ use crate::expectations::Expectation;
 use crate::indexed_table::IndexedRow;
 use crate::integrations::Integration;
 use crate::mention::Mention;
-use crate::partners::{Account, AccountSettings, PartnerGroup};
+use crate::partners::{Account, AccountSettings, PartnerGroup, SshKey};
 use crate::routes::{Route, SharedRoute, Step};
 
 impl From<Reference> for Mention {
@@ -24,6 +24,9 @@ fn of_step(step: &Step) -> Vec<Mention> {
         all.push(Mention::group(group.as_str()));
     } else if step.kind() == "publish" && step.target_account().is_none() {
         all.push(Mention::ANY_ACCOUNT);
+    }
+    if step.kind() == "share" {
+        all.push(Mention::SHARE_STEP);
     }
     all
 }
@@ -62,6 +65,14 @@ impl IndexedRow for Expectation {
     }
 }
 
+impl IndexedRow for SshKey {
+    type Term = Mention;
+
+    fn terms(&self) -> impl Iterator<Item = Mention> {
+        std::iter::once(Mention::maker(&self.added_by))
+    }
+}
+
 /// A step can name an integration through any of a partner's values.
 fn of_values(settings: AccountSettings<'_>) -> Vec<Mention> {
     let values = settings.variables().iter().filter_map(|entry| Some(entry.split_once('=')?.1));
@@ -73,6 +84,10 @@ impl Account {
         let mut all = of_values(AccountSettings::own(&self.settings));
         all.extend(of_settings(&self.settings).into_iter().map(Mention::from));
         all.extend(self.password.directory_person().map(|person| Mention::integration(person.directory.as_str())));
+        let record = &self.password_record;
+        for maker in record.key_makers.values().chain(record.maker.as_deref()).chain(self.contact_maker.as_deref()) {
+            all.extend(maker.people().map(|person| Mention::maker(&person.name)));
+        }
         all
     }
 }
