@@ -61,3 +61,19 @@ pub fn rounded_duration(duration_ms: u64) -> String {
         (days, hours) => format!("{} {}", count(days, "day"), count(hours, "hour")),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_texts_are_truncated_at_a_character_boundary() {
+        for length in [0, 1, 600, 1023, 1024, 1025, 2000] {
+            for unit in ["a", "ä", "€"] {
+                let text = shortened(unit.repeat(length));
+                assert!(text.len() <= TEXT_MAX_BYTES);
+                assert_eq!(text.ends_with('…'), unit.len() * length > TEXT_MAX_BYTES);
+            }
+        }
+    }
+}

@@ -139,20 +139,3 @@ impl AuditIndex {
         self.links.remove(&row.id);
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::text::{TEXT_MAX_BYTES, shortened};
-
-    #[test]
-    fn long_texts_are_truncated_at_a_character_boundary() {
-        for length in [0, 1, 600, 1023, 1024, 1025, 2000] {
-            for unit in ["a", "ä", "€"] {
-                let text = shortened(unit.repeat(length));
-                assert!(text.len() <= TEXT_MAX_BYTES);
-                assert_eq!(text.ends_with('…'), unit.len() * length > TEXT_MAX_BYTES);
-            }
-        }
-    }
-}
