@@ -52,12 +52,7 @@ fn node_started(state: &mut State, command: &NodeStarted) -> Result<Outcome, Rej
     Ok(Outcome::Done)
 }
 
-fn node_lost(
-    state: &mut State,
-    node: NodeId,
-    session: SessionId,
-    now_ms: u64,
-) -> Result<Outcome, Rejection> {
+fn node_lost(state: &mut State, node: NodeId, session: SessionId, now_ms: u64) -> Result<Outcome, Rejection> {
     state.members.check_session(node, session)?;
     state.advance_clock(now_ms);
     queue::return_leases(state, node);

@@ -65,7 +65,7 @@ pub(crate) fn resubmit_transfer(
     gate::note_resubmission(state, id, &route);
     let event = announce_file(state, &row.account, file, EventStart::immediate(node), route, &lane);
     if was_processed && may_be_held {
-        state.runs.change_notes(event, |notes| notes.additions.change(|added| added.repeats_processed = true));
+        state.runs.change_notes(event, |notes| notes.repeats_processed = true);
     }
     state.transfers.change(id, |row| {
         row.state = TransferState::InProgress;

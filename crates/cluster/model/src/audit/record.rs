@@ -5,10 +5,10 @@ use std::hash::{Hash, Hasher};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::added::OptionWith;
 use crate::author::Origin;
 use crate::change::ChangeDescription;
 use crate::ids::{AuditId, Sha256};
+use crate::legacy::OptionWith;
 use crate::ordered_map::OrderedSet;
 
 /// A row counts once more against `Audit.maxRecords` for each this many bytes, so the limit also bounds the log's memory.

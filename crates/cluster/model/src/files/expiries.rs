@@ -92,8 +92,9 @@ pub(crate) fn expire_files(state: &mut State) -> Vec<Activity> {
                 fetched: None,
                 failure: None,
                 at_ms: now_ms,
-                login: crate::Added::default(),
-                client: crate::Added::default(),
+                login: None,
+                client: None,
+                file: None,
             });
         }
     }

@@ -3,8 +3,8 @@
 use super::{Partners, SshKey};
 use crate::State;
 use crate::author::Author;
-use crate::mention::Mention;
 use crate::grants::CredentialMaker;
+use crate::mention::Mention;
 use crate::names::AccountName;
 
 impl Partners {

@@ -53,11 +53,11 @@ pub use former_cluster::{former_cluster_of, lineage};
 pub use isolation::{Isolated, check_contact, end_of_isolation, isolated_since_ms};
 pub(crate) use late_changes::expire_staged_contents;
 pub(crate) use late_changes::unstage;
+pub(crate) use late_files::LateRun;
 pub use late_files::{
     LATE_CHANGES_MAX, LateChange, LateChanges, LateDelivery, LateDeliveryState, LateItem, LateKey, LatePlan,
     LateRecord, LateRemark, LateTables, LateVerdict, OldSiteState, Parting, StageLateContents,
 };
-pub(crate) use late_files::LateRun;
 pub(crate) use late_runs::doubt_selected_copies;
 pub use lost_period::{GuardsDoubt, doubted_senders, guards_doubt, last_skipped_transfer, trust_guards};
 pub(crate) use lost_period::{

@@ -10,6 +10,7 @@ use crate::encryption::Ciphertext;
 use crate::files::{FileRecord, QuarantinedFile};
 use crate::ids::{As2DispatchId, BlobId, EventId, NodeId, Sha256};
 use crate::names::{AccountName, FilePath, IntegrationName, LaneName};
+use crate::payload::hash_of;
 use crate::queue::{EventEnd, EventKind, FileSubject};
 use crate::runs::{DeliveryState, FetchedFile, RouteRun, RunPlacements, WorkFile};
 use crate::state::State;
@@ -262,7 +263,6 @@ impl LateChange {
 
     /// One line for each name, link and run that the change adds or removes.
     pub fn for_approver(&self) -> Vec<String> {
-        use crate::approvals::hash_of;
         use LateEffect as E;
         let named =
             |verb: &str, account: &AccountName, path: &FilePath| format!("{verb} {:?} of {account}", path.as_str());
