@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::difference::{HeldChange, old_target_now, replay, target_now};
+use super::difference::{HeldChange, hash_of, old_target_now, replay, target_now};
 use super::keyholders::{keyholders, name_of};
 use super::lock_outs::{credentials_at_reset, disabling, is_lock_out, partner_lock_out, safeguards_of_old_lock_out};
 use super::requested_files::has_changed_file;
@@ -18,7 +18,6 @@ use crate::ids::Sha256;
 use crate::names::AccountName;
 use crate::outcome::Rejection;
 use crate::partners::{SshAccessChange, SshKey, StoredSetting};
-use crate::payload::hash_of;
 use crate::state::State;
 use crate::{
     AddAdministratorCertificate, ChangeSshAccess, ImportAccounts, LoginOf, PutAccount, PutAdministrator, PutKindRoute,

@@ -8,12 +8,11 @@ use serde::{Deserialize, Serialize};
 use super::Gate;
 use super::flights::end_flights;
 use super::objection::Objection;
-use super::passage::{Passage, Recipient};
+use super::passage::{Passage, Recipient, part_of};
 
 use crate::ids::{EventId, TransferId};
 use crate::named::is_default;
 use crate::names::FilePath;
-use crate::payload::part_of;
 use crate::queue::{EventEnd, EventRecord};
 use crate::reconciliation::Addressee;
 use crate::routes::{passing_steps, wait_for_run};

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::tables::{LateKey, LateRemark};
+use crate::approvals::hash_of;
 use crate::as2::{As2Arrival, As2Dispatch, As2Message};
 use crate::encryption::Ciphertext;
 use crate::files::{FileRecord, QuarantinedFile};
 use crate::ids::{As2DispatchId, BlobId, EventId, NodeId, Sha256};
 use crate::names::{AccountName, FilePath, IntegrationName, LaneName};
-use crate::payload::hash_of;
 use crate::queue::{EventEnd, EventKind, FileSubject};
 use crate::runs::{DeliveryState, FetchedFile, RouteRun, RunPlacements, WorkFile};
 use crate::state::State;
