@@ -239,7 +239,7 @@ fn check_contents(state: &State) -> Result<(), Violation> {
             *count = if row.change == Change::Added { *count - 1 } else { *count + 1 };
         }
     }
-    crate::contents::references(state).for_each(|one| *references.entry(one.blob).or_default() += 1);
+    crate::inventory::references(state).for_each(|one| *references.entry(one.blob).or_default() += 1);
     let references: BTreeMap<_, _> =
         references.into_iter().map(|(contents, count)| (state.contents.blob_of(contents), count)).collect();
     let rows: BTreeMap<_, _> = state.contents.iter().map(|(id, blob)| (*id, i64::from(blob.references))).collect();

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{EMERGENCY_CREDENTIAL, LOCAL_CREDENTIAL, scim_holders};
-use crate::administrators::{Administrator, AdministratorRole};
-use crate::audit::Author;
+use super::{LOCAL_CREDENTIAL, scim_holders};
+use crate::administrators::{Administrator, AdministratorRole, administrator_named};
+use crate::author::{Author, EMERGENCY_CREDENTIAL, LOCAL_CREATOR};
 use crate::command::Command;
 use crate::grants::CredentialMaker;
 use crate::ids::Sha256;
@@ -16,8 +16,6 @@ use crate::password::Password;
 use crate::state::State;
 use crate::{AddAdministratorCertificate, CreateApiToken, PutAdministrator, legacy};
 
-/// The creator of a credential that was made with a node's folder.
-pub(crate) const LOCAL_CREATOR: &str = "local";
 pub(super) const TOKEN: &str = "token ";
 pub(crate) const CERTIFICATE: &str = "certificate ";
 /// The audit log names a certificate by this many digits of its fingerprint.
@@ -143,10 +141,6 @@ pub(crate) fn name_of(by: Author<'_>) -> Option<&str> {
 
 pub(super) fn certificate_name(fingerprint: &Sha256) -> String {
     format!("{CERTIFICATE}{}", &fingerprint.to_string()[..FINGERPRINT_DIGITS])
-}
-
-pub(crate) fn administrator_named<'a>(state: &'a State, name: &str) -> Option<&'a Administrator> {
-    state.administrators.get(&AccountName::parse(name).ok()?)
 }
 
 /// The people who may hold the credential of this caller.

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::keyholders::{Keyholders, traced};
-use crate::audit::Author;
+use crate::author::Author;
 use crate::grants::CredentialMaker;
 use crate::named::is_default;
 use crate::{Administrator, Feature, Integration, IntegrationName, ProvisionedKey, State};

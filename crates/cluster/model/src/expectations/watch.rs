@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::expectation::{Expectation, ExpectationKey, ExpectationKind, ExpectedFiles};
-use crate::apply::Correction;
+use crate::correction::Correction;
 use crate::failure_text::FailureText;
 use crate::ids::{EventId, TransferId};
 use crate::indexed_table::IndexedRow;

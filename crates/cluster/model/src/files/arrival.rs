@@ -6,10 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
+use crate::protocol::Protocol;
 use crate::runs::{ArchiveLinks, FileFault};
 use crate::sparse::{Sparse, sparse_fields};
 use crate::state::State;
-use crate::transfers::{KnownName, NameBound, NameScope, Protocol, Transfer, TransferState, Undelivered};
+use crate::transfers::{KnownName, NameBound, NameScope, Transfer, TransferState, Undelivered};
 
 /// The number of receivers that a transfer records. Each needs a step or a shared folder of its own.
 const RECEIVERS_MAX: usize = 256;

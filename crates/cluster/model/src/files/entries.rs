@@ -74,8 +74,8 @@ pub(crate) fn make_folder(
 }
 
 /// Sets the time of a stored folder in the account's own tree.
-pub(crate) fn date_folder(state: &mut State, account: &AccountName, path: &FilePath, modified_ms: Option<u64>) {
-    state.files.tree.change(account, |top| {
+pub(crate) fn date_folder(files: &mut Files, account: &AccountName, path: &FilePath, modified_ms: Option<u64>) {
+    files.tree.change(account, |top| {
         top.change(path.as_str(), |entry| {
             if let Entry::Folder(folder) = entry {
                 let properties = folder.record().properties.clone();

@@ -9,11 +9,13 @@ use super::lost_periods::is_unaccounted;
 use super::objection::Objection;
 use super::passage::Recipient;
 use super::standing::{Bar, OpenHold, is_shared, track};
-use super::{expiry, is_active};
-use crate::holds::{transfers_held_by, transfers_of_run};
+use super::{Gate, expiry};
+use crate::holds::transfers_held_by;
 use crate::ids::{EventId, TransferId};
+use crate::legacy::has_gate;
 use crate::queue::EventRecord;
 use crate::state::State;
+use crate::transfers::transfers_of_run;
 
 const LINES_MAX: usize = 10;
 
@@ -33,7 +35,7 @@ pub fn has_guarded_file(state: &State, event: &EventRecord) -> bool {
 }
 
 pub(crate) fn note_hold(state: &mut State, event: &EventRecord) {
-    if is_active(state) {
+    if has_gate(state) {
         for file in track(state, event) {
             let hold = OpenHold { event: event.id, objections: BTreeSet::new(), copies: copies_of(state, file, event) };
             state.gate.change_standing(file, |row| row.holds.push(hold));
@@ -62,13 +64,13 @@ pub(crate) fn is_later_repetition(state: &State, other: &EventRecord, seen: Even
         && earlier_copies(state, other).count > 0
 }
 
-pub(super) fn note_objections(state: &mut State, event: EventId, all: impl Iterator<Item = (Objection, TransferId)>) {
+pub(super) fn note_objections(gate: &mut Gate, event: EventId, all: impl Iterator<Item = (Objection, TransferId)>) {
     let mut by_file: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for (objection, file) in all {
         by_file.entry(file).or_default().insert(objection);
     }
     for (file, objections) in by_file {
-        state.gate.change_standing(file, |row| match row.holds.iter_mut().rfind(|hold| hold.event == event) {
+        gate.change_standing(file, |row| match row.holds.iter_mut().rfind(|hold| hold.event == event) {
             Some(hold) => hold.objections = objections,
             None => row.holds.push(OpenHold { event, objections, copies: 0 }),
         });
@@ -346,7 +348,7 @@ pub(crate) fn note_release(state: &mut State, event: &EventRecord, hold: &crate:
 
 /// Ends the hold in the standings of the event's files. `bar` is `None` if only a repetition was rejected.
 pub(crate) fn note_rejection(state: &mut State, event: &EventRecord, bar: Option<Bar>) {
-    if !is_active(state) {
+    if !has_gate(state) {
         return;
     }
     let held = BTreeSet::from_iter(transfers_held_by(state, event));

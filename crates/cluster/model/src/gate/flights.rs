@@ -227,13 +227,13 @@ pub(crate) fn note_arrivals(state: &mut State, event: &EventRecord, step: u32, p
 }
 
 /// Forgets the paths of the files that are still due, because a retry may use other ones. A step that owes a trigger keeps its claim to them.
-pub(crate) fn forget_places(state: &mut State, event: EventId) {
-    if state.gate.flights_of(event).any(|(_, flight)| flight.stage == FlightStage::Arrived) {
+pub(crate) fn forget_places(gate: &mut Gate, event: EventId) {
+    if gate.flights_of(event).any(|(_, flight)| flight.stage == FlightStage::Arrived) {
         return;
     }
-    let due = state.gate.flights_of(event).filter(|(_, flight)| flight.stage == FlightStage::Due);
+    let due = gate.flights_of(event).filter(|(_, flight)| flight.stage == FlightStage::Due);
     for key in due.map(|(key, _)| *key).collect::<Vec<_>>() {
-        super::places::set_place(state, key, None);
+        super::places::set_place(gate, key, None);
     }
 }
 

@@ -1,5 +1,6 @@
 //! Twins in shared folders. A download passes no gate and leaves no record, so the guard itself holds the second file.
 
+use super::Gate;
 use super::consent::note_objections;
 use super::objection::Objection;
 use crate::ids::TransferId;
@@ -20,7 +21,7 @@ pub(super) fn can_share(state: &State, account: &AccountName) -> bool {
 /// A twin or a beginning of the event's upload that another account may have downloaded.
 pub(crate) fn collectable_twin(state: &State, event: &EventRecord) -> Option<TransferId> {
     let gate = &state.gate;
-    let file = event.file().filter(|_| super::is_active(state))?.transfer;
+    let file = event.file().filter(|_| crate::legacy::has_gate(state))?.transfer;
     let standing = gate.standings.get(&file)?;
     // The early blocks of an upload were withheld, because their guard was still ahead.
     let was_readable = |other: &TransferId| {
@@ -32,7 +33,7 @@ pub(crate) fn collectable_twin(state: &State, event: &EventRecord) -> Option<Tra
 }
 
 /// Makes the guard's hold one that no bulk release ends.
-pub(crate) fn note_collectable_twin(state: &mut State, event: &EventRecord, twin: TransferId) {
+pub(crate) fn note_collectable_twin(gate: &mut Gate, event: &EventRecord, twin: TransferId) {
     let objection = event.file().map(|own| (Objection::Continues { file: twin }, own.transfer));
-    note_objections(state, event.id, objection.into_iter());
+    note_objections(gate, event.id, objection.into_iter());
 }

@@ -4,9 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use super::left_behind::refuses_left_credentials;
 use super::makers::role_covers;
-use crate::approvals::{LOCAL_CREATOR, administrator_named, co_makers, password_from_others};
-use crate::audit::Author;
-use crate::reviews::LoginName;
+use crate::administrators::administrator_named;
+use crate::approvals::{co_makers, password_from_others};
+use crate::author::{Author, LOCAL_CREATOR};
+use crate::names::LoginName;
 use crate::{AccountName, Feature, State};
 
 /// The person who has set a credential.

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use super::CredentialMaker;
 use super::makers::{administers, leaver_behind_address};
 use super::owned_credentials::{OwnedCredential, OwnedKind, names_in_words};
-use crate::approvals::administrator_named;
-use crate::configuration::Mention;
+use crate::administrators::administrator_named;
+use crate::mention::Mention;
+use crate::names::LoginName;
 use crate::parameter_names::{KEEP_LEAVER_CREDENTIALS, REFUSE_LEAVER_CREDENTIALS};
-use crate::reviews::LoginName;
 use crate::{Account, AccountName, ApiToken, Integration, Sha256, State, Step};
 
 /// A credential whose maker has left.

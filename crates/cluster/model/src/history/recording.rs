@@ -4,11 +4,12 @@ use serde::{Deserialize, Serialize};
 
 use super::retention::note_expiry;
 use super::{HistoryTables, LossCause, LostRecords, Segment, Stream};
-use crate::audit::shortened;
 use crate::contents::{self, BlobRecord};
+use crate::encryption::was_committed;
 use crate::ids::{BlobId, NodeId, Sha256};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
+use crate::text::shortened;
 use crate::{BlobTaken, NoSuchBlob, encryption};
 
 /// The most unwritten records that one command moves into a segment.
@@ -143,7 +144,7 @@ fn replace(state: &mut State, change: &SegmentChange) {
         state.history.put_segment(segment.clone());
     }
     if change.expired_ms > 0 {
-        note_expiry(state, stream, change.expired_ms);
+        note_expiry(&mut state.history, stream, change.expired_ms);
         encryption::note_deletion(state);
     }
     crate::tracking::trim_feed(state);
@@ -159,18 +160,18 @@ pub(super) fn drop_staged(state: &mut State, until_ms: u64) {
 }
 
 pub(super) fn note_segment(
-    state: &mut State,
+    history: &mut HistoryTables,
     contents: BlobId,
     finding: &SegmentFinding,
 ) -> Result<Outcome, Rejection> {
-    let mut row = state.history.take_segment(contents).ok_or(NoSuchBlob)?;
+    let mut row = history.take_segment(contents).ok_or(NoSuchBlob)?;
     match finding {
         SegmentFinding::Sound { erasure } => {
-            (row.erasure, row.damage) = (row.erasure.max(state.history.last_erasure().min(*erasure)), None);
+            (row.erasure, row.damage) = (row.erasure.max(history.last_erasure().min(*erasure)), None);
         }
         SegmentFinding::Damaged(reason) => row.damage = Some(shortened(reason.clone())),
     }
-    state.history.put_segment(row);
+    history.put_segment(row);
     Ok(Outcome::Done)
 }
 
@@ -193,4 +194,9 @@ pub(crate) fn give_up_segment(state: &mut State, contents: BlobId) -> Result<Out
     }
     state.contents.release(contents);
     Ok(Outcome::Done)
+}
+
+/// Whether a node may delete its copy of a blob that the state does not list, although it has never seen the blob there.
+pub fn is_known_as_deleted(state: &State, blob: BlobId) -> bool {
+    was_committed(state, blob) || state.history.has_replaced(blob)
 }

@@ -4,18 +4,17 @@ use super::Partners;
 use super::account::Account;
 use super::account_settings::{AccountSettings, StoredSetting};
 use super::group::changed_settings;
-use super::login_changes::forget_login;
+use super::login::address_of;
 use super::vacancies::note_vacancies;
+use crate::author::Author;
 use crate::configuration::FollowUpEffect;
-use crate::files::{self, OwnedPath};
 use crate::names::AccountName;
-use crate::outcome::{Outcome, Rejection};
+use crate::outcome::{Outcome, Rejection, check_version};
 use crate::password::Password;
 use crate::state::State;
 use crate::{
-    AccountDisabled, AccountHasEvents, AccountHasQuarantine, AccountNamed, AccountNotEmpty, FormerAccount,
-    NoSuchAccount, PasswordMissing, PutAccount, SimilarAccount, administrators, configuration, legacy, queue, routes,
-    uploads,
+    AccountDisabled, AccountNamed, FormerAccount, NoSuchAccount, PasswordMissing, PutAccount, SimilarAccount,
+    administrators, configuration, legacy, routes,
 };
 
 impl Partners {
@@ -28,7 +27,7 @@ impl Partners {
     }
 }
 
-pub(super) fn put_account(state: &mut State, command: &PutAccount) -> Result<Outcome, Rejection> {
+pub(crate) fn put_account(state: &mut State, command: &PutAccount) -> Result<Outcome, Rejection> {
     let PutAccount { name, password, enabled, quota_bytes, quota_files, settings, expected_version, now_ms, .. } =
         command;
     let old = match &command.login {
@@ -95,7 +94,7 @@ pub(super) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
     }
     let (version, owner) = (account.version, account.owner().clone());
     let has_new_password = !command.is_same_password && old.is_some_and(|old| old.password != account.password);
-    let address = crate::grants::address_of(state, name);
+    let address = address_of(state, name);
     insert_account(state, account);
     let new_password_of = has_new_password.then(|| name.clone());
     FollowUpEffect::ReviewGrants { account: owner, new_password_of, former_address: address }.request(state);
@@ -103,33 +102,36 @@ pub(super) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
 }
 
 /// Records the author of the login's password and mail address, if they have changed since `former`.
-pub(crate) fn note_makers(state: &mut State, former: &State, author: crate::audit::Author<'_>, name: &AccountName) {
-    note_password_maker(state, former, author, name);
+pub(crate) fn note_makers(state: &mut State, former: &State, author: Author<'_>, name: &AccountName) {
+    note_password_maker(&mut state.partners, former, author, name);
     let address = |side: &State| side.login(name).and_then(|login| login.mail()).map(str::to_ascii_lowercase);
     if address(state) != address(former) {
-        note_contact_maker(state, crate::grants::CredentialMaker::of_author(former, author), name);
+        note_contact_maker(&mut state.partners, crate::grants::CredentialMaker::of_author(former, author), name);
         FollowUpEffect::ForgetOrphanedInvitation(name.clone()).request(state);
     }
 }
 
-pub(crate) fn note_contact_maker(state: &mut State, maker: Option<crate::grants::CredentialMaker>, name: &AccountName) {
+pub(crate) fn note_contact_maker(
+    partners: &mut Partners,
+    maker: Option<crate::grants::CredentialMaker>,
+    name: &AccountName,
+) {
     let maker = maker.map(Box::new);
-    let Some(mut row) = state.partners.login_row(name).filter(|row| row.contact_maker != maker).cloned() else {
+    let Some(mut row) = partners.login_row(name).filter(|row| row.contact_maker != maker).cloned() else {
         return;
     };
     row.contact_maker = maker;
-    let table = if row.login.is_some() { &mut state.partners.logins } else { &mut state.partners.accounts };
+    let table = if row.login.is_some() { &mut partners.logins } else { &mut partners.accounts };
     table.insert(row);
 }
 
-fn note_password_maker(state: &mut State, former: &State, author: crate::audit::Author<'_>, name: &AccountName) {
+fn note_password_maker(partners: &mut Partners, former: &State, author: Author<'_>, name: &AccountName) {
     let Some(maker) = crate::grants::CredentialMaker::of_author(former, author) else { return };
     let old = former.partners.login_row(name).map(|row| &row.password);
-    let changed =
-        state.partners.login_row(name).filter(|row| row.password.hash().is_some() && old != Some(&row.password));
+    let changed = partners.login_row(name).filter(|row| row.password.hash().is_some() && old != Some(&row.password));
     let Some(mut row) = changed.cloned() else { return };
     row.password_record.maker = Some(Box::new(maker));
-    let table = if row.login.is_some() { &mut state.partners.logins } else { &mut state.partners.accounts };
+    let table = if row.login.is_some() { &mut partners.logins } else { &mut partners.accounts };
     table.insert(row);
 }
 
@@ -155,50 +157,6 @@ pub(super) fn password_unless_keys_only(
     let needs_none = settings.is_keys_only() || settings.is_logins_only() || settings.password_from().is_some();
     let none = || needs_none.then_some(Password::None);
     password.or_else(none).ok_or(Rejection::Partners(PasswordMissing))
-}
-
-pub(super) fn remove_account(state: &mut State, name: &AccountName) -> Result<Outcome, Rejection> {
-    if !state.partners.accounts.contains(name) {
-        return Err(NoSuchAccount { name: name.clone() }.into());
-    }
-    if state.files.usage(name).files > 0 {
-        return Err(AccountNotEmpty { name: name.clone() }.into());
-    }
-    let top = OwnedPath { owner: name.clone(), path: "".into() };
-    files::check_unshared(state, &top)?;
-    // Leftover ordered events would block those of a later account with this name, which cannot see them.
-    if let Some(event) = state.queue.index().ordered_event_of(name) {
-        return Err(AccountHasEvents { name: name.clone(), event }.into());
-    }
-    if legacy::has_limits(state) && state.files.has_quarantined_files(name) {
-        return Err(AccountHasQuarantine { name: name.clone() }.into());
-    }
-    if legacy::checks_references(state) {
-        let users = configuration::users_of_account(state, name);
-        if !users.is_empty() {
-            return Err(AccountNamed { name: name.clone(), by: users.to_string() }.into());
-        }
-    }
-    crate::grants::forget_account(state, name);
-    note_vacancies(state, name, None);
-    state.partners.accounts.remove(name);
-    uploads::drop_all_of(state, name);
-    state.files.drop_locks_within(&top);
-    state.files.drop_folders_of(name);
-    state.partners.login_names(name).iter().for_each(|login| forget_login(state, login));
-    state.administrators.take_from_delegates(name);
-    state.routes.remove_routes_of(name);
-    state.runs.forget_counters_of(name);
-    state.recovery.forget_counters_of(name);
-    state.expectations.remove_expectations_of(crate::ExpectationOwner::Account(name.clone()));
-    state.routes.leave_shared_routes(name);
-    state.queue.drop_lane_of(name);
-    queue::forget_keys_of(state, name);
-    state.transfers.drop_figures_of(name);
-    crate::guards::forget_series_of(state, name);
-    // Advance the clock, so that a new account with this name is newer than everything the removed account published.
-    state.header.clock_ms += 1;
-    Ok(Outcome::Done)
 }
 
 /// Rejects an account that was created after `since_ms`, so that older data is not handed to a new account with the same name.
@@ -228,9 +186,8 @@ fn insert_account(state: &mut State, account: Account) {
     }
 }
 
-pub(crate) fn check_version(expected: Option<u64>, actual: u64) -> Result<(), Rejection> {
-    match expected {
-        Some(expected) if expected != actual => Err(Rejection::VersionConflict { expected, actual }),
-        _ => Ok(()),
-    }
+/// Removes the account's row, and records the names that it gives up.
+pub(crate) fn vacate_account(state: &mut State, name: &AccountName) {
+    note_vacancies(state, name, None);
+    state.partners.accounts.remove(name);
 }

@@ -2,9 +2,9 @@
 
 use super::{Partners, SshKey};
 use crate::State;
-use crate::audit::Author;
-use crate::configuration::Mention;
+use crate::author::Author;
 use crate::grants::CredentialMaker;
+use crate::mention::Mention;
 use crate::names::AccountName;
 
 impl Partners {

@@ -3,7 +3,7 @@
 //! Each restored upload stands for one repetition, so a partner who always sends the same bytes is not held again and again.
 
 use super::late_files::{LateChange, LateEffect, LateKey, LateRecord, LateRemark};
-use crate::files::{self, Arrival, WayIn};
+use crate::files::{Arrival, WayIn};
 use crate::formats::Feature;
 use crate::ids::TransferId;
 use crate::names::FilePath;
@@ -14,7 +14,7 @@ use crate::table::{Table, row_digest};
 const REMEMBERED_MS: u64 = 21 * 86_400_000;
 
 fn is_temporary(state: &State, path: &FilePath) -> bool {
-    files::temporary_names(state).contain(path.file_name())
+    crate::parameters::temporary_names(state).contain(path.file_name())
 }
 
 fn is_current(state: &State, record: &LateRecord) -> bool {
@@ -53,7 +53,7 @@ pub(crate) fn note_repeated_upload(state: &mut State, arrival: &Arrival<'_>) {
     let earlier = LateKey::Repeatable(digest, TransferId(0))..LateKey::Repeatable(digest, file.transfer);
     let found = restored.range(earlier).find(|(_, record)| is_current(state, record)).map(|(key, _)| *key);
     if let Some(LateKey::Repeatable(_, late)) = found {
-        crate::gate::note_late_twin(state, file, late);
+        crate::gate::note_late_twin(&mut state.gate, file, late);
         // An upload that still has its temporary name may be abandoned, and begin again.
         if !is_temporary(state, arrival.path) {
             state.recovery.late.restored.remove(&LateKey::Repeatable(digest, late));

@@ -187,7 +187,7 @@ pub(crate) fn await_deliveries(state: &mut State, id: EventId) -> bool {
 
 /// Blocks a run again after its failure steps, if they have run because of a delivery.
 pub(crate) fn await_failed_deliveries(state: &mut State, id: EventId) -> bool {
-    take_reporting(state, id) && await_deliveries(state, id)
+    take_reporting(&mut state.runs, id) && await_deliveries(state, id)
 }
 
 /// Drops the failure steps that the gate holds, if no delivery is failed any more. A delivery that was given up still counts as failed.
@@ -211,17 +211,17 @@ pub(crate) fn drop_held_fallback(state: &mut State, id: EventId) -> bool {
     await_failed_deliveries(state, id)
 }
 
-fn take_reporting(state: &mut State, id: EventId) -> bool {
-    let Some(branches) = state.runs.branches(id).filter(|branches| branches.is_reporting).cloned() else {
+fn take_reporting(runs: &mut Runs, id: EventId) -> bool {
+    let Some(branches) = runs.branches(id).filter(|branches| branches.is_reporting).cloned() else {
         return false;
     };
-    state.runs.set_branches(id, Some(Branches { is_reporting: false, ..branches }));
+    runs.set_branches(id, Some(Branches { is_reporting: false, ..branches }));
     true
 }
 
 /// Tells the run of a delivery that has become a dead letter.
 pub(crate) fn note_dead_letter(state: &mut State, id: EventId) {
-    take_reporting(state, id);
+    take_reporting(&mut state.runs, id);
     let run = state.queue.events().get(&id).and_then(|event| event.delivery()?.run);
     if let Some(run) = run {
         change_branch(state, run, id, None);
@@ -236,7 +236,8 @@ fn report_again(state: &mut State, id: EventId) {
         matches!(run.state, EventState::Dead { .. })
             && branches.is_some_and(|branches| branches.has_new_failure && branches.open().next().is_some())
     };
-    if let Some(run) = state.queue.events().get(&id).filter(has_news).filter(|_| crate::gate::is_active(state)).cloned()
+    if let Some(run) =
+        state.queue.events().get(&id).filter(has_news).filter(|_| crate::legacy::has_gate(state)).cloned()
     {
         queue::revive_event(state, &run, run.next_step, None);
         await_deliveries(state, id);
@@ -256,7 +257,7 @@ pub(crate) fn note_end_of_delivery(state: &mut State, event: &EventRecord, end: 
     let branches = state.runs.branches(run).filter(|branches| branches.are_started()).cloned();
     // After the rejection of one file, the others must stay for the next run.
     let owes_others = || {
-        let files = crate::holds::transfers_of_run(state, event);
+        let files = transfers::transfers_of_run(state, event);
         files.len() > 1 && files.iter().any(|file| state.gate.is_refused(*file))
     };
     match branches.filter(|_| end != EventEnd::Completed && is_side_delivery(state, event) && !owes_others()) {
@@ -296,7 +297,7 @@ fn settle(state: &mut State, id: EventId) {
         _ => None,
     };
     let failures: Vec<_> = branches.open().filter_map(failure_of).collect();
-    if failures.len() < branches.open().count() && (failures.is_empty() || !crate::gate::is_active(state)) {
+    if failures.len() < branches.open().count() && (failures.is_empty() || !crate::legacy::has_gate(state)) {
         return;
     }
     if failures.is_empty() && branches.given_up().next().is_none() {
@@ -316,7 +317,7 @@ fn end_without(state: &mut State, id: EventId, branches: &Branches) {
     let notes = state.runs.run_notes(id);
     let is_unwanted = branches.given_up().any(|branch| branch.end == Some(EventEnd::Cancelled));
     // A file stays processed if only its repetition was rejected.
-    if is_unwanted && notes.is_some_and(|notes| notes.repeats_processed) && crate::gate::is_active(state) {
+    if is_unwanted && notes.is_some_and(|notes| notes.repeats_processed) && crate::legacy::has_gate(state) {
         transfers::spread_success(state, &run);
         return queue::finish_event(state, id, EventEnd::Cancelled, None);
     }

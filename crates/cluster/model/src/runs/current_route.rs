@@ -11,7 +11,7 @@ use crate::outcome::Rejection;
 use crate::queue::{self, EventKind, EventRecord};
 use crate::routes::{Route, RouteInput, Step};
 use crate::state::State;
-use crate::{ActionKind, NoCurrentRoute, NoSuchTransfer, WouldDeliverAgain, gate, partners, transfers};
+use crate::{ActionKind, NoCurrentRoute, NoSuchTransfer, WouldDeliverAgain, partners, transfers};
 
 /// Whether `current` can be skipped because `former` has already run.
 fn is_same_work(former: &Step, current: &Step, is_condition: bool) -> bool {
@@ -60,7 +60,7 @@ pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -
     if are_files_elsewhere || !steps.iter().take(at).enumerate().all(is_kept) || (has_begun_to_deliver && !is_same_step)
     {
         let has_delivered = |(index, step): (usize, &Step)| {
-            let has_moved = gate::is_active(state) && moves_to_other_account(step, &event.account);
+            let has_moved = crate::legacy::has_gate(state) && moves_to_other_account(step, &event.account);
             (delivers(step) || has_moved) && !state.runs.is_excluded(event, index)
         };
         if let Some(step) =

@@ -8,11 +8,11 @@ use serde::{Deserialize, Serialize};
 
 use super::activity_file::{ActivityFile, DownloadedFile};
 use super::client::LoginClient;
-use crate::audit::shortened_to;
 use crate::ids::BlobId;
 use crate::names::{AccountName, FilePath};
 use crate::ordered_map::{OrderedMap, OrderedSet};
-use crate::transfers::Protocol;
+use crate::protocol::Protocol;
+use crate::text::shortened_to;
 
 /// The maximum length of a failure reason or an address.
 const TEXT_BYTES_MAX: usize = 512;

@@ -1,7 +1,6 @@
 //! The file that a row of the activity log is about.
 
-use crate::grants::GrantId;
-use crate::ids::{Sha256, TransferId};
+use crate::ids::{GrantId, Sha256, TransferId};
 
 /// The file that a download read, or that came from another account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -11,14 +11,17 @@ mod waits;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::Configuration;
+use super::account_import::add_imported;
 use super::batches::{BatchContents, read_batch};
 use super::manual::settle_item;
 use crate::approvals::{ComparedCommands, co_makers};
-use crate::audit::{Author, DraftedRows, Origin};
+use crate::audit::DraftedRows;
+use crate::author::{Author, Origin};
 use crate::grants::CredentialMaker;
 use crate::{
     ChangeDescriber, Command, CommitBatch, ConfigurationItem, DraftBatch, EncodedCommand, Feature, FileItem,
-    ImportAccounts, NewAccount, State, partners,
+    ImportAccounts, NewAccount, State,
 };
 
 pub(crate) use follow_ups::FollowUpEffect;
@@ -202,7 +205,7 @@ impl BatchDraft {
         let after = Arc::make_mut(&mut self.after);
         let by = (&self.key.origin, self.key.credential.as_str());
         after.configuration.postponed = Some(Vec::new());
-        if accounts.is_empty() || partners::add_imported(after, by, &accounts, self.key.staged_ms).is_err() {
+        if accounts.is_empty() || add_imported(after, by, &accounts, self.key.staged_ms).is_err() {
             self.has_ended = true;
             return;
         }
@@ -270,12 +273,12 @@ pub(super) fn continue_draft(state: &mut State, by: Author<'_>, batch: u128, par
 pub(crate) fn adopt_import(state: &mut State, by: Author<'_>, import: u128, parts: u32) -> usize {
     let key = DraftKey::of(state, by, import, parts).filter(|key| key.is_import);
     let draft = key.and_then(|key| BatchDraft::kept_or_new(state, key));
-    forget_draft_of(state, import);
+    forget_draft_of(&mut state.configuration, import);
     draft.map_or(0, |draft| draft.adopt(state).accounts)
 }
 
-pub(crate) fn forget_draft_of(state: &mut State, batch: u128) {
-    state.configuration.draft.take_if(|draft| draft.key.batch == batch);
+pub(crate) fn forget_draft_of(configuration: &mut Configuration, batch: u128) {
+    configuration.draft.take_if(|draft| draft.key.batch == batch);
 }
 
 pub(crate) fn forget_abandoned_draft(state: &mut State) {

@@ -3,8 +3,7 @@
 
 use std::fmt::Write;
 
-use crate::grants::GrantId;
-use crate::ids::{Sha256, TransferId};
+use crate::ids::{GrantId, Sha256, TransferId};
 use crate::tracking::{ActivityFile, DownloadedFile, LinkDownload};
 
 const HEX_DIGITS: &[u8; 16] = b"0123456789abcdef";

@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::tables::{LateKey, LateRemark};
-use crate::as2::{As2Arrival, As2Dispatch, As2DispatchId, As2Message};
+use crate::approvals::hash_of;
+use crate::as2::{As2Arrival, As2Dispatch, As2Message};
 use crate::encryption::Ciphertext;
 use crate::files::{FileRecord, QuarantinedFile};
-use crate::ids::{BlobId, EventId, NodeId, Sha256};
+use crate::ids::{As2DispatchId, BlobId, EventId, NodeId, Sha256};
 use crate::names::{AccountName, FilePath, IntegrationName, LaneName};
 use crate::queue::{EventEnd, EventKind, FileSubject};
 use crate::runs::{DeliveryState, FetchedFile, RouteRun, RunPlacements, WorkFile};
@@ -262,7 +263,6 @@ impl LateChange {
 
     /// One line for each name, link and run that the change adds or removes.
     pub fn for_approver(&self) -> Vec<String> {
-        use crate::approvals::hash_of;
         use LateEffect as E;
         let named =
             |verb: &str, account: &AccountName, path: &FilePath| format!("{verb} {:?} of {account}", path.as_str());
