@@ -199,8 +199,8 @@ impl MembershipCore {
         let members = &view.state.members;
         let own = self.config.node;
         if !view.state.members.keeps_contents(own) {
-            let stays = |node: &&NodeId| **node != own && view.state.members.keeps_contents(**node);
-            let heirs: Vec<_> = raft.voters.iter().filter(stays).copied().collect();
+            let remains_member = |node: &&NodeId| **node != own && view.state.members.keeps_contents(**node);
+            let heirs: Vec<_> = raft.voters.iter().filter(remains_member).copied().collect();
             let order = view.state.promotion_order();
             let best = order.iter().find(|node| heirs.contains(node) && has_log(raft, **node));
             if let Some(heir) = best.or(heirs.first()) {
@@ -235,8 +235,8 @@ impl MembershipCore {
         let own = self.config.node;
         let may_vote = |member: &&Member| {
             // A node about to be removed gives up its vote while still running: with two voters, the other could not make that change alone.
-            let stays = member.id == own || state.members.keeps_contents(member.id);
-            stays && matches!(member.role, MemberRole::Full | MemberRole::Witness)
+            let remains_member = member.id == own || state.members.keeps_contents(member.id);
+            remains_member && matches!(member.role, MemberRole::Full | MemberRole::Witness)
         };
         let facts = |member: &Member| VoterFacts {
             node: member.id,

@@ -36,24 +36,24 @@ pub(crate) fn desired_voters(members: &[VoterFacts], keep: NodeId) -> BTreeSet<N
     let gone = members.iter().filter(|other| other.votes && other.long_gone).count();
     // An absent voter loses its vote only if a running member can replace it.
     let mut replaced = gone.min(spare);
-    let mut stays = Vec::new();
+    let mut remaining_voters = Vec::new();
     for facts in members.iter().rev().filter(|facts| facts.votes) {
         if replaced > 0 && facts.long_gone {
             replaced -= 1;
         } else {
-            stays.push(facts.node);
+            remaining_voters.push(facts.node);
         }
     }
     // If there are too many voters, the last in promotion order lose their vote first.
-    let surplus = stays.len().saturating_sub(wanted);
+    let surplus = remaining_voters.len().saturating_sub(wanted);
     let mut dropped = 0;
-    stays.retain(|node| {
+    remaining_voters.retain(|node| {
         let drop = dropped < surplus && *node != keep;
         dropped += usize::from(drop);
         !drop
     });
-    let before = stays.len();
-    let mut voters: BTreeSet<_> = stays.into_iter().collect();
+    let before = remaining_voters.len();
+    let mut voters: BTreeSet<_> = remaining_voters.into_iter().collect();
     let fresh: Vec<_> =
         members.iter().filter(|other| !other.votes && other.caught_up).map(|other| other.node).collect();
     for node in fresh {

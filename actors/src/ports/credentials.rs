@@ -138,5 +138,5 @@ pub trait SecretStore: Send + Sync + 'static {
     fn retire(&self) -> BoxFuture<'_, Result<(), PortError>>;
 
     /// Builds the commands that reseal any values in the state that are not sealed with the current secret.
-    fn seal_anew(&self, state: &State) -> Result<Vec<Command>, PortError>;
+    fn reseal_commands(&self, state: &State) -> Result<Vec<Command>, PortError>;
 }

@@ -37,7 +37,7 @@ impl RotationPorts {
             }
             Effect::Finish(fingerprint) => {
                 // Reseal the values first, so that nothing in the state needs the previous secret once the rotation has ended.
-                for command in self.secrets.seal_anew(&self.log.view().state)? {
+                for command in self.secrets.reseal_commands(&self.log.view().state)? {
                     self.seal(&command).await?;
                 }
                 let now_ms = self.clock.now().unix_ms;

@@ -102,7 +102,7 @@ impl SecretStore for FakeSecrets {
         })
     }
 
-    fn seal_anew(&self, _state: &State) -> Result<Vec<Command>, PortError> {
+    fn reseal_commands(&self, _state: &State) -> Result<Vec<Command>, PortError> {
         // This command is always rejected, like a route that publishes to a deleted account.
         let account = AccountName::parse("gone").unwrap();
         let refused = Command::put_file_route(account, Vec::new());

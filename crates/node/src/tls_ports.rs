@@ -32,7 +32,7 @@ impl PortCredentials {
     }
 
     /// Saves the admin port's first certificate for the command line on this host.
-    pub(crate) fn tell_first(&self, store: &Store) {
+    pub(crate) fn save_first_certificate(&self, store: &Store) {
         self.tell(store, &self.administration.current());
     }
 

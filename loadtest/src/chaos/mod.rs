@@ -210,7 +210,7 @@ impl SharedCluster {
     async fn round(&mut self, plan: &Plan) -> Round {
         self.rounds += 1;
         self.former.append(&mut self.loads);
-        let run = self.go_through(plan).await;
+        let run = self.run_plan(plan).await;
         let mut recovery_check = self.recovery_check.checks(&self.site, plan).await;
         if self.rounds == ROUNDS_OF_A_CLUSTER && run.is_ok() {
             for load in &self.former {
@@ -220,7 +220,7 @@ impl SharedCluster {
         Round { run, recovery_check }
     }
 
-    async fn go_through(&mut self, plan: &Plan) -> Result<Run> {
+    async fn run_plan(&mut self, plan: &Plan) -> Result<Run> {
         let scenario = Scenario::parse("chaos", &plan.scenario).context("the generated round is invalid")?;
         let (run, loads) = trial(&self.site, &scenario).await;
         self.loads = loads;

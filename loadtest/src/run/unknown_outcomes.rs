@@ -25,7 +25,7 @@ pub(crate) async fn answer(target: &Target, loads: &[Arc<LoadClient>]) -> Result
         target.ask(|client| client.events(&query)).await?.items.iter().map(|event| event.id.0).collect();
     // Wait for webhooks that are still in flight; retrying them now would deliver them twice.
     if let Some(time) =
-        receivers.iter().filter_map(|receiver| receiver.all_has_come()).max().filter(|_| !unknown.is_empty())
+        receivers.iter().filter_map(|receiver| receiver.settled_at()).max().filter(|_| !unknown.is_empty())
     {
         tokio::time::sleep_until(time.into()).await;
     }

@@ -13,7 +13,7 @@ pub(crate) async fn answer(world: Arc<World>) {
         pause(300).await;
         let Some((_, running)) = world.any_running() else { continue };
         let view = running.consensus.view();
-        let doubtful = view.state.queue.doubtful_events(EventId(0)).filter_map(|event| match event.state {
+        let doubtful = view.state.queue.events_with_unknown_outcome(EventId(0)).filter_map(|event| match event.state {
             EventState::OutcomeUnknown { step, .. } => Some((event.id, step)),
             _ => None,
         });

@@ -70,7 +70,7 @@ async fn a_step_that_hangs_is_cancelled_and_the_worker_is_replaced() {
 async fn a_blocking_step_is_abandoned_and_its_late_result_is_ignored() {
     let bench = Bench::start(1, |_| {});
     *bench.runner.next.lock() = Some(Mishap::Block);
-    let (let_go, blocked) = std::sync::mpsc::channel();
+    let (unblock, blocked) = std::sync::mpsc::channel();
     *bench.runner.blocked.lock() = Some(blocked);
     let stuck = bench.log.change_cluster(|cluster| cluster.upload(1, 10));
     bench.event_is(stuck, |state| matches!(state, EventState::Waiting { .. })).await;
@@ -78,7 +78,7 @@ async fn a_blocking_step_is_abandoned_and_its_late_result_is_ignored() {
     within(bench.gmp.status().wait_for(|status| status.busy == 1 && status.hung == 1)).await;
     bench.runner.gate.add_permits(1);
     bench.completed(1).await;
-    drop(let_go);
+    drop(unblock);
     let view = bench.log.wait_for(|_| true).await;
     assert!(view.state.queue.events().get(&behind).is_none(), "the other event was done by the new incarnation");
     assert_eq!(bench.gmp.status().get().totals.stale, 0);

@@ -214,7 +214,7 @@ fn by_node_file(file: &Path, meant: NodeSelection) -> Result<Access> {
             for url in &others.admin_urls {
                 endpoints.add(url);
             }
-            endpoints = endpoints.telling(say_who_answers);
+            endpoints = endpoints.telling(report_other_responder);
             Login::Folder { token, elsewhere }
         }
         None => Login::Local(token),
@@ -228,7 +228,7 @@ fn warn_of_stale_data(url: &str, age_s: Option<u64>) {
     remark(&format!("{url} cannot confirm its data with a majority, and may lack {changes}"));
 }
 
-fn say_who_answers(meant: &str, other: &str) {
+fn report_other_responder(meant: &str, other: &str) {
     remark(&format!("{meant} is not responding; this response is from {other}"));
 }
 

@@ -24,8 +24,8 @@ pub(crate) async fn replace_in_steps(
     }
     let is_moved = moved?.is_some();
     let Err(error) = tree.rename(from, to, false).await else {
-        let stays = is_moved && (is_repeated || tree.remove(&aside).await.is_err());
-        return Ok(stays.then_some(aside));
+        let is_left_behind = is_moved && (is_repeated || tree.remove(&aside).await.is_err());
+        return Ok(is_left_behind.then_some(aside));
     };
     // After an interruption, the name may belong to the new file.
     let may_restore = !matches!(error, SiteError::Interrupted(_));

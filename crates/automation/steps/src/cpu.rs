@@ -108,7 +108,7 @@ mod tests {
     #[tokio::test]
     async fn cancelled_work_is_skipped() {
         let pool = CpuPool::start(1).unwrap();
-        let (let_go, blocked) = std::sync::mpsc::channel::<()>();
+        let (unblock, blocked) = std::sync::mpsc::channel::<()>();
         let (begins, begun) = oneshot::channel();
         let first = tokio::spawn({
             let pool = pool.clone();
@@ -126,7 +126,7 @@ mod tests {
             tokio::pin!(cancelled);
             assert!(futures::poll!(&mut cancelled).is_pending());
         }
-        drop(let_go);
+        drop(unblock);
         first.await.unwrap();
         pool.run(count(Arc::clone(&computed))).await;
         assert_eq!(computed.load(Ordering::SeqCst), 1);

@@ -132,7 +132,7 @@ async fn store(
     // If the holders are unreachable, the cluster may have no majority. Streaming detects that before a command is proposed.
     let is_reachable = candidates.iter().all(|node| files.replicator.reaches(*node));
     let may_carry = is_reachable && outlet.own.is_kept();
-    if let Some(gathered) = outlet.gathered(&last).filter(|_| may_carry && log_stands_for(files, copies)) {
+    if let Some(gathered) = outlet.gathered(&last).filter(|_| may_carry && log_has_enough_copies(files, copies)) {
         let digest = BlobDigest { hash: BlobHash::of(algorithm, &gathered), length };
         request.check_sha256(digest)?;
         let nodes = [&[files.node], candidates.as_slice()].concat();
@@ -187,7 +187,7 @@ fn weigh_own_copy(files: &Files, wanted: usize, candidates: &[NodeId]) -> (usize
 
 /// Whether a committed command is on as many disks as the upload needs. A carried file therefore never lists more holders than it has
 /// copies, and the log's check of the holders also catches a `Files.replicas` that is raised later.
-fn log_stands_for(files: &Files, copies: usize) -> bool {
+fn log_has_enough_copies(files: &Files, copies: usize) -> bool {
     (files.config.state)().is_none_or(|state| contents::may_carry_contents(&state))
         && copies <= (files.config.log_copies)()
 }

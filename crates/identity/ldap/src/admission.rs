@@ -188,8 +188,8 @@ impl Source<'_> {
         let mut commands: Vec<Command> = removals.map(change).collect();
         let is_there = |new: &SshKey| {
             let has_limits = |old: &SshKey| (&old.networks, old.expires_ms) == (&new.networks, new.expires_ms);
-            let stays = |old: &SshKey| old.added_by != *author || has_limits(old);
-            state.partners.ssh_keys_of(name).any(|old| old.fingerprint == new.fingerprint && stays(old))
+            let is_retained = |old: &SshKey| old.added_by != *author || has_limits(old);
+            state.partners.ssh_keys_of(name).any(|old| old.fingerprint == new.fingerprint && is_retained(old))
         };
         // If a key is listed twice, the first entry wins.
         let mut seen = BTreeSet::new();

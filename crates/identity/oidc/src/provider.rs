@@ -87,10 +87,10 @@ impl Provider {
             return Ok(metadata.clone());
         }
         // Keep using the previous document while the provider is unreachable.
-        self.ask_anew().await.or_else(|error| known.map(|(metadata, _)| metadata).ok_or(error))
+        self.fetch_metadata().await.or_else(|error| known.map(|(metadata, _)| metadata).ok_or(error))
     }
 
-    pub(crate) async fn ask_anew(&self) -> Result<Metadata, ProviderError> {
+    pub(crate) async fn fetch_metadata(&self) -> Result<Metadata, ProviderError> {
         let url = format!("{}/.well-known/openid-configuration", self.issuer.trim_end_matches('/'));
         let metadata: Metadata = read(self.http.get(url)).await?;
         if metadata.issuer != self.issuer {

@@ -180,7 +180,7 @@ impl SignOns {
     pub async fn test(&self, name: &IntegrationName) -> Result<String, SignOnError> {
         let login_url = match self.provider(name)? {
             ProviderClient::OpenId(provider) => {
-                provider.ask_anew().await.map(|metadata| metadata.authorization_endpoint)
+                provider.fetch_metadata().await.map(|metadata| metadata.authorization_endpoint)
             }
             ProviderClient::Saml(provider) => provider.refresh().await.map(|metadata| metadata.login_url),
         };

@@ -118,7 +118,7 @@ impl Reader {
     /// Only downloads, failed uploads and received files are transfers. A partner learns of a received file only as a listing allows.
     pub(crate) fn sees_activity(&self, state: &State, row: &Activity) -> bool {
         let is_transfer = match row.kind {
-            ActivityKind::Download => self.is_staff() || !row.is_of_staff_link(),
+            ActivityKind::Download => self.is_staff() || !row.is_through_staff_link(),
             ActivityKind::Upload => true,
             ActivityKind::Receive => self.sees_file(state, &row.path),
             _ => false,

@@ -97,7 +97,7 @@ impl Node {
         let id = ground.identity.node;
         let dialler = addresses::dialler(&ground.dir);
         let is_outdated = ground.check_peers(&dialler).await?;
-        ground.ports.tell_first(&ground.pki);
+        ground.ports.save_first_certificate(&ground.pki);
         let telemetry = traces(&ground.config, id, ground.cluster_id, &ground.receivers, &Handle::current(), &loops)?;
         let admin_listener = listen(ground.config.admin.listen, "admin.listen")?;
         let acme_listener =

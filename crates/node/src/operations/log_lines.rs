@@ -16,7 +16,7 @@ impl Operations {
         let wanted = |line: &LogLine| request.wants(level(line.level), line.at_us, || line.text());
         let found = self.recent_lines.select(span, request.limit, wanted);
         NodeAnswer::LogLines(LogLines {
-            lines: found.lines.into_iter().map(told).collect(),
+            lines: found.lines.into_iter().map(node_log_line).collect(),
             has_more: found.has_more,
             kept: found.kept,
             lost: found.lost,
@@ -26,7 +26,7 @@ impl Operations {
     }
 }
 
-fn told(line: LogLine) -> NodeLogLine {
+fn node_log_line(line: LogLine) -> NodeLogLine {
     NodeLogLine {
         at_us: line.at_us,
         level: level(line.level),

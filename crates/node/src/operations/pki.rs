@@ -59,7 +59,7 @@ impl Operations {
         let answer = self.in_store(request, &state).await?;
         if is_change {
             self.keys.store_changed.send_replace(());
-            self.log_is_told(&answer, deleted).await;
+            self.wait_until_logged(&answer, deleted).await;
         }
         Ok(answer)
     }
@@ -99,7 +99,7 @@ impl Operations {
     }
 
     /// Waits, for a limited time, until the log reflects the change and this node trusts the certificates that it issues.
-    async fn log_is_told(&self, answer: &PkiAnswer, deleted: Option<String>) {
+    async fn wait_until_logged(&self, answer: &PkiAnswer, deleted: Option<String>) {
         let deleted = deleted.map(|alias| (self.node, alias));
         let is_shown = |state: &State| match &deleted {
             Some(row) => !state.trust.certificates().contains(row),

@@ -66,14 +66,14 @@ impl SecretStore for Secrets {
         Box::pin(async move { Ok(self.change(Store::retire_secret).await?) })
     }
 
-    fn seal_anew(&self, state: &State) -> Result<Vec<Command>, PortError> {
+    fn reseal_commands(&self, state: &State) -> Result<Vec<Command>, PortError> {
         let set = self.handle.current();
         let files = KindPattern::parse(EventKind::FILE_RECEIVED)?;
         let of_files = state.routes.file_routes().iter().map(|(account, route)| (account, &files, route));
         let of_kinds = state.routes.kind_routes().iter().map(|((account, kind), route)| (account, kind, route));
         let mut commands = Vec::new();
         for (account, kind, route) in of_files.chain(of_kinds) {
-            if let Some(steps) = steps_anew(route, &set)? {
+            if let Some(steps) = resealed_steps(route, &set)? {
                 commands.push(Command::Routes(PutKindRoute {
                     account: account.clone(),
                     kind: kind.clone(),
@@ -84,26 +84,26 @@ impl SecretStore for Secrets {
                 }));
             }
         }
-        commands.extend(shared_routes_anew(state, &set)?);
-        commands.extend(second_factors_anew(state, &set)?);
-        commands.extend(data_keys_anew(state, &set)?);
-        commands.extend(acme_anew(state, &set)?);
-        commands.extend(ssh_anew(state, &set)?);
-        commands.extend(integrations_anew(state, &set)?);
-        commands.extend(audit_key_anew(state, &set)?);
+        commands.extend(reseal_shared_routes(state, &set)?);
+        commands.extend(reseal_second_factors(state, &set)?);
+        commands.extend(reseal_data_keys(state, &set)?);
+        commands.extend(reseal_acme(state, &set)?);
+        commands.extend(reseal_ssh(state, &set)?);
+        commands.extend(reseal_integrations(state, &set)?);
+        commands.extend(reseal_audit_key(state, &set)?);
         Ok(commands)
     }
 }
 
 /// Reseals the webhook keys in shared routes and in the versions of all routes.
-fn shared_routes_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
+fn reseal_shared_routes(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     let shared = state.routes.shared_routes().iter().map(|(kind, row)| (None, kind, &row.route));
     let versions = state.routes.versions().iter().map(|((account, kind, _), row)| (account.as_ref(), kind, &row.route));
     let (mut commands, mut seen) = (Vec::new(), std::collections::BTreeSet::new());
     for (account, kind, route) in shared.chain(versions) {
         for former in route.steps.iter().filter_map(|step| step.webhook()?.key.as_ref()) {
             if seen.insert((account, kind, &former.0))
-                && let Some(secret) = sealed_anew(WEBHOOK_KEY_CONTEXT, former, set)?
+                && let Some(secret) = resealed_value(WEBHOOK_KEY_CONTEXT, former, set)?
             {
                 let change = SharedRouteChange::Seal {
                     account: account.cloned(),
@@ -119,14 +119,14 @@ fn shared_routes_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
 }
 
 /// Reseals the data keys. A key that cannot be unsealed stops the rotation: another node may still open it, and the files depend on it.
-fn data_keys_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
+fn reseal_data_keys(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     let mut commands = Vec::new();
     for (&number, row) in state.encryption.data_keys().iter() {
         let context = DataKeyRow::context(number);
         if set.keys(Purpose::SealedValues).iter().all(|key| key.open(&context, &row.sealed.0).is_err()) {
             bail!("this node cannot unseal data key {number}: make another node primary");
         }
-        if let Some(sealed) = sealed_anew(&context, &row.sealed, set)? {
+        if let Some(sealed) = resealed_value(&context, &row.sealed, set)? {
             let change = EncryptionChange::SealKey { number, former: row.sealed.clone(), sealed };
             commands.push(Command::Encryption(ChangeEncryption { change, now_ms: now_ms() }));
         }
@@ -135,7 +135,7 @@ fn data_keys_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
 }
 
 /// Reseals the second-factor secrets that do not use the current secret yet.
-fn second_factors_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
+fn reseal_second_factors(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     let current = set.current().derive(Purpose::SealedValues);
     let keys = set.keys(Purpose::SealedValues);
     let mut commands = Vec::new();
@@ -157,7 +157,7 @@ fn second_factors_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
 }
 
 /// Reseals the private keys of ACME certificates and ACME accounts.
-fn acme_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
+fn reseal_acme(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     let current = set.current().derive(Purpose::SealedValues);
     let keys = set.keys(Purpose::SealedValues);
     let mut commands = Vec::new();
@@ -181,16 +181,16 @@ fn acme_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
 }
 
 /// Reseals the SFTP host keys and the partners' second factors.
-fn ssh_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
+fn reseal_ssh(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     let mut commands = Vec::new();
     for (algorithm, key) in state.trust.ssh_host_keys().iter() {
-        if let Some(secret) = sealed_anew(&host_key_context(algorithm), &key.private, set)? {
+        if let Some(secret) = resealed_value(&host_key_context(algorithm), &key.private, set)? {
             let change = SshHostKeyChange::Seal { former: key.private.clone(), secret };
             commands.push(Command::Trust(ChangeSshHostKeys { change, now_ms: now_ms() }));
         }
     }
     for (account, factor) in state.partners.second_factors().iter() {
-        if let Some(secret) = sealed_anew(&partner_factor_context(account), &factor.secret, set)? {
+        if let Some(secret) = resealed_value(&partner_factor_context(account), &factor.secret, set)? {
             let change = SshAccessChange::SealFactor { former: factor.secret.clone(), secret };
             commands.push(Command::Partners(ChangeSshAccess { account: account.clone(), change, now_ms: now_ms() }));
         }
@@ -199,11 +199,11 @@ fn ssh_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
 }
 
 /// Reseals the passwords of integrations.
-fn integrations_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
+fn reseal_integrations(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     let mut commands = Vec::new();
     for (name, row) in state.integrations.iter() {
         let Some(former) = row.secret.clone() else { continue };
-        if let Some(secret) = sealed_anew(&secret_context(name), &former, set)? {
+        if let Some(secret) = resealed_value(&secret_context(name), &former, set)? {
             commands.push(Command::Integrations(SealIntegration { name: name.clone(), former, secret }));
         }
     }
@@ -211,16 +211,16 @@ fn integrations_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
 }
 
 /// Reseals the key that signs the audit log.
-fn audit_key_anew(state: &State, set: &SecretSet) -> Result<Option<Command>> {
+fn reseal_audit_key(state: &State, set: &SecretSet) -> Result<Option<Command>> {
     let Some(key) = state.audit.key() else { return Ok(None) };
-    Ok(sealed_anew(AUDIT_KEY_CONTEXT, &key.private, set)?.map(|secret| {
+    Ok(resealed_value(AUDIT_KEY_CONTEXT, &key.private, set)?.map(|secret| {
         let change = AuditChange::SealKey { former: key.private.clone(), secret };
         Command::Audit(ChangeAuditLog { change, now_ms: now_ms() })
     }))
 }
 
 /// The value resealed with the current secret; `None` if it already uses that secret or cannot be decrypted.
-fn sealed_anew(context: &[u8], former: &Sealed, set: &SecretSet) -> Result<Option<Sealed>> {
+fn resealed_value(context: &[u8], former: &Sealed, set: &SecretSet) -> Result<Option<Sealed>> {
     let current = set.current().derive(Purpose::SealedValues);
     if current.open(context, &former.0).is_ok() {
         return Ok(None);
@@ -235,7 +235,7 @@ fn sealed_anew(context: &[u8], former: &Sealed, set: &SecretSet) -> Result<Optio
 }
 
 /// The steps with their keys resealed; `None` if they already use the current secret.
-fn steps_anew(route: &Route, set: &SecretSet) -> Result<Option<Vec<Step>>> {
+fn resealed_steps(route: &Route, set: &SecretSet) -> Result<Option<Vec<Step>>> {
     let current = set.current().derive(Purpose::SealedValues);
     let keys = set.keys(Purpose::SealedValues);
     let mut steps = route.steps.clone();
@@ -311,13 +311,13 @@ mod tests {
         };
         let set = SecretSet::new(new.clone()).accepting(old.clone());
         let mut with_old = state(seal(&old));
-        let commands = second_factors_anew(&with_old, &set).unwrap();
+        let commands = reseal_second_factors(&with_old, &set).unwrap();
         commands.iter().for_each(|command| drop(with_old.apply(command).unwrap()));
         let sealed = &with_old.administrators.second_factors().get(&ada).unwrap().secret;
         let opened = new.derive(Purpose::SealedValues).open(&second_factor_context(&ada), &sealed.0).unwrap();
         assert_eq!(opened.as_slice(), b"hush");
         for settled in [seal(&new), seal(&strange)] {
-            assert_eq!(second_factors_anew(&state(settled), &set).unwrap(), []);
+            assert_eq!(reseal_second_factors(&state(settled), &set).unwrap(), []);
         }
     }
 
@@ -343,15 +343,15 @@ mod tests {
         };
         let set = SecretSet::new(new.clone()).accepting(old.clone());
         let mut with_old = state(&old);
-        for command in acme_anew(&with_old, &set).unwrap() {
+        for command in reseal_acme(&with_old, &set).unwrap() {
             with_old.apply(&command).unwrap();
         }
         let key = new.derive(Purpose::SealedValues);
         let row = with_old.trust.acme_certificates().values().next().unwrap();
         let opened: Vec<_> = row.sealed().map(|it| key.open(&acme_context("site"), &it.0).unwrap().to_vec()).collect();
         assert_eq!(opened, [b"external".to_vec(), b"account".to_vec()]);
-        assert_eq!(acme_anew(&with_old, &set).unwrap(), []);
-        assert_eq!(acme_anew(&state(&strange), &set).unwrap(), [], "lost before");
+        assert_eq!(reseal_acme(&with_old, &set).unwrap(), []);
+        assert_eq!(reseal_acme(&state(&strange), &set).unwrap(), [], "lost before");
     }
 
     #[test]
@@ -360,11 +360,11 @@ mod tests {
         let seal =
             |secret: &ClusterSecret| secret.derive(Purpose::SealedValues).seal(WEBHOOK_KEY_CONTEXT, b"hush").unwrap();
         let set = SecretSet::new(new.clone()).accepting(old.clone());
-        let steps = steps_anew(&webhook(seal(&old)), &set).unwrap().unwrap();
+        let steps = resealed_steps(&webhook(seal(&old)), &set).unwrap().unwrap();
         let Step::Webhook(Webhook { key: Some(sealed), .. }) = &steps[1] else { panic!("{steps:?}") };
         let opened = new.derive(Purpose::SealedValues).open(WEBHOOK_KEY_CONTEXT, &sealed.0).unwrap();
         assert_eq!(opened.as_slice(), b"hush");
-        assert_eq!(steps_anew(&webhook(seal(&new)), &set).unwrap(), None);
-        assert_eq!(steps_anew(&webhook(seal(&strange)), &set).unwrap(), None, "it cannot be repaired here");
+        assert_eq!(resealed_steps(&webhook(seal(&new)), &set).unwrap(), None);
+        assert_eq!(resealed_steps(&webhook(seal(&strange)), &set).unwrap(), None, "it cannot be repaired here");
     }
 }

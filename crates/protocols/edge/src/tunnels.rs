@@ -259,11 +259,11 @@ impl Edges {
         self.reports.lock().retain(|name, _| rows.contains_key(name));
         let mut running = self.running.lock();
         running.retain(|name, one| {
-            let stays = rows.get(name).is_some_and(|row| row.version == one.version) && !one.task.is_finished();
-            if !stays {
+            let is_up_to_date = rows.get(name).is_some_and(|row| row.version == one.version) && !one.task.is_finished();
+            if !is_up_to_date {
                 one.stop.cancel();
             }
-            stays
+            is_up_to_date
         });
         for (name, row) in rows {
             if running.contains_key(name) {

@@ -56,7 +56,7 @@ impl Partners {
     pub fn reason_against(&self, name: &str, client: Client) -> Option<&'static str> {
         let unknown =
             if AccountName::parse(name).is_ok() { "no account has this name" } else { "the name is not valid" };
-        self.state().login_called(name).map_or(Some(unknown), |login| login.shut_out(client, now_ms()))
+        self.state().login_called(name).map_or(Some(unknown), |login| login.denial_reason(client, now_ms()))
     }
 
     /// Starts the check of an AS2 message or receipt. Failures are limited like wrong passwords, but counted apart from them.
@@ -116,7 +116,7 @@ impl CredentialCheck<'_> {
             let state = self.partners.state();
             let login = state.login_called(self.name)?;
             login
-                .shut_out_with_password(self.client, now_ms())
+                .password_denial_reason(self.client, now_ms())
                 .filter(|_| [WRONG_PASSWORD, REFUSED_BY_DIRECTORY].contains(&self.reason))
         })
     }
@@ -211,7 +211,7 @@ async fn find(
 /// The old server sees only Flotilla's address, so the login's limits are enforced before a password goes there.
 fn awaits_password(state: &State, name: &AccountName, client: Client) -> bool {
     let login = state.login(name).filter(|login| login.awaits_password_from(state).is_some());
-    login.is_some_and(|login| login.shut_out_with_password(client, now_ms()).is_none())
+    login.is_some_and(|login| login.password_denial_reason(client, now_ms()).is_none())
 }
 
 /// Checks the password against the directories. Returns `None` if the account has a local password, or if no directory has the name.
@@ -257,7 +257,7 @@ async fn by_directory(
         state = partners.latest_or_refuse().await?;
     }
     let login = state.login(&account).filter(|login| login.is_first()).ok_or_else(refused)?;
-    if login.shut_out_with_password(check.client, now_ms()).is_some() {
+    if login.password_denial_reason(check.client, now_ms()).is_some() {
         add(&partners.counters.logins_failed, 1);
         return Err(refused());
     }
@@ -317,7 +317,7 @@ async fn matching(
 
 fn stored_hash(state: &State, account: Option<&AccountName>, client: Client) -> Option<String> {
     let login = state.login(account?)?;
-    login.row.password.hash().filter(|_| login.shut_out_with_password(client, now_ms()).is_none()).map(str::to_owned)
+    login.row.password.hash().filter(|_| login.password_denial_reason(client, now_ms()).is_none()).map(str::to_owned)
 }
 
 async fn verify(partners: &Partners, credentials: &BasicCredentials, stored: Option<&str>) -> Result<bool, Problem> {

@@ -95,11 +95,11 @@ pub(crate) fn config(mut keys: Vec<PrivateKey>, with_nist_curves: bool, idle_tim
 
 /// Removes the algorithms of `Sftp.disabledAlgorithms`.
 pub(crate) fn disable(preferred: &mut Preferred, names: &str) {
-    let stays = |name: &str| !names.split(' ').any(|disabled| disabled == name);
-    preferred.kex.to_mut().retain(|one| stays(one.as_ref()));
-    preferred.key.to_mut().retain(|one| stays(one.as_str()));
-    preferred.cipher.to_mut().retain(|one| stays(one.as_ref()));
-    preferred.mac.to_mut().retain(|one| stays(one.as_ref()));
+    let is_enabled = |name: &str| !names.split(' ').any(|disabled| disabled == name);
+    preferred.kex.to_mut().retain(|one| is_enabled(one.as_ref()));
+    preferred.key.to_mut().retain(|one| is_enabled(one.as_str()));
+    preferred.cipher.to_mut().retain(|one| is_enabled(one.as_ref()));
+    preferred.mac.to_mut().retain(|one| is_enabled(one.as_ref()));
 }
 
 fn is_offered(preferred: &Preferred, algorithm: SshAlgorithm) -> bool {

@@ -29,7 +29,7 @@ impl Store {
             let old = set.current().clone();
             self.save_secrets(new, Some(&old))?;
         }
-        self.seal_keys_anew()?;
+        self.reseal_key_files()?;
         self.forget_next_secrets()?;
         self.load_secrets()
     }
@@ -46,7 +46,7 @@ impl Store {
     }
 
     /// Reseals every key file with the current secret.
-    fn seal_keys_anew(&self) -> Result<(), StoreError> {
+    fn reseal_key_files(&self) -> Result<(), StoreError> {
         for folder in ["", "local/", "requests/"] {
             let path = self.folder().join(folder);
             let read = |source| StoreError::Read { path: path.clone(), source };

@@ -70,7 +70,7 @@ impl WebhookReceiver {
     }
 
     /// The time by which every request in flight has either arrived or been lost.
-    pub(crate) fn all_has_come(&self) -> Option<Instant> {
+    pub(crate) fn settled_at(&self) -> Option<Instant> {
         self.memory.lock().interruptions.iter().map(|interruption| interruption.until).max()
     }
 

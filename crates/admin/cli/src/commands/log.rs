@@ -56,7 +56,7 @@ pub(super) async fn run(arguments: LogArguments, format: Format) -> Result<()> {
     let client = connect(&connection)?;
     let log = call(client.server_log(&query).await)?;
     if follow {
-        return go_on(&client, query, log, format).await;
+        return follow_log(&client, query, log, format).await;
     }
     complain(&log.nodes, &mut BTreeMap::new());
     answer(format, &log, text)
@@ -77,7 +77,7 @@ fn line(line: &LogLineView) -> String {
     format!("{} node {} {level:<5} {}: {}{fields}", line.at, line.node, line.target, line.message)
 }
 
-async fn go_on(client: &Client, mut query: ServerLogQuery, mut log: ServerLog, format: Format) -> Result<()> {
+async fn follow_log(client: &Client, mut query: ServerLogQuery, mut log: ServerLog, format: Format) -> Result<()> {
     let mut signals = Signals::new()?;
     let mut missing = BTreeMap::new();
     log.items.reverse();
@@ -93,7 +93,7 @@ async fn go_on(client: &Client, mut query: ServerLogQuery, mut log: ServerLog, f
                 return Ok(());
             }
         }
-        let wait = go_behind(&mut query, &log);
+        let wait = advance_query(&mut query, &log);
         log = match again(client, &query, wait, &mut signals).await? {
             Some(log) => log,
             None => return Ok(()),
@@ -103,7 +103,7 @@ async fn go_on(client: &Client, mut query: ServerLogQuery, mut log: ServerLog, f
 
 /// Advances the query past this response, and returns how long to wait before sending it. Nodes keep lines only for a limited time, so a
 /// follower that is behind does not wait.
-fn go_behind(query: &mut ServerLogQuery, log: &ServerLog) -> Duration {
+fn advance_query(query: &mut ServerLogQuery, log: &ServerLog) -> Duration {
     query.after = Some(log.position.clone());
     query.limit = Some(FOLLOWED_LINES_MAX);
     if log.items.len() < MANY_LINES { ASK_EVERY } else { Duration::ZERO }
@@ -173,7 +173,7 @@ mod tests {
     fn a_lagging_follower_catches_up() {
         let mut query = ServerLogQuery { limit: Some(1), ..ServerLogQuery::default() };
         for (count, waits) in [(1, true), (FOLLOWED_LINES_MAX, false), (250, false), (0, true)] {
-            assert_eq!(go_behind(&mut query, &answer_of(count)) > Duration::ZERO, waits, "{count}");
+            assert_eq!(advance_query(&mut query, &answer_of(count)) > Duration::ZERO, waits, "{count}");
             assert_eq!((query.limit, query.after.clone()), (Some(1000), Some(format!("1-{count}"))));
         }
     }

@@ -20,7 +20,7 @@ pub(super) struct Alert {
 }
 
 /// Whether a finding only repeats that a node is down.
-fn is_told(cluster: &ClusterStatus, finding: &Finding) -> bool {
+fn repeats_node_down(cluster: &ClusterStatus, finding: &Finding) -> bool {
     alerts::is_closed_port_of_dead_node(cluster, finding)
         || finding.check == "reach" && cluster.nodes.iter().any(|node| !node.is_up && node.node == finding.node)
 }
@@ -47,7 +47,7 @@ pub(super) fn of(snapshot: &ClusterSnapshot, diagnosis: Option<&anyhow::Result<D
             let bad = lines.iter().filter(|finding| finding.level != FindingLevel::Ok);
             // Several nodes may report the same cause.
             let mut told = BTreeSet::new();
-            for finding in bad.filter(|finding| !is_told(&snapshot.cluster, finding)) {
+            for finding in bad.filter(|finding| !repeats_node_down(&snapshot.cluster, finding)) {
                 if told.insert((&finding.check, &finding.detail)) {
                     let text = format!("doctor, node {}, {}: {}", finding.node, finding.check, finding.detail);
                     alerts.push(Alert { level: finding.level, text, runbook: finding.manual.as_deref().map(address) });

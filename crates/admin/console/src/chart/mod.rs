@@ -95,7 +95,7 @@ impl Chart {
         let drawn = lines.iter().zip(&steps).map(|(line, values)| RenderedLine {
             name: line.name.clone(),
             path: path_of(values, kind, &mut below, end),
-            last: told(values, is_bars).map(|value| subject.unit.text(value)),
+            last: summary_value(values, is_bars).map(|value| subject.unit.text(value)),
             most: most_of(values).unwrap_or(0.0),
         });
         let drawn = drawn.collect();
@@ -199,7 +199,7 @@ fn steps_of(subject: Subject, line: &Line, is_sum: bool) -> Vec<Option<f64>> {
 }
 
 /// The number that summarises a series: the last value of a line, or the sum of bars.
-fn told(values: &[Option<f64>], is_bars: bool) -> Option<f64> {
+fn summary_value(values: &[Option<f64>], is_bars: bool) -> Option<f64> {
     if is_bars { Some(values.iter().flatten().sum()) } else { values.iter().rev().flatten().next().copied() }
 }
 

@@ -71,10 +71,10 @@ struct Logout {
 }
 
 fn sign_ons(admin: &Admin) -> Result<&SignOns, ApiError> {
-    admin.parts().sign_ons.as_deref().ok_or_else(|| told(&SignOnError::Unknown))
+    admin.parts().sign_ons.as_deref().ok_or_else(|| api_error_of(&SignOnError::Unknown))
 }
 
-fn told(error: &SignOnError) -> ApiError {
+fn api_error_of(error: &SignOnError) -> ApiError {
     tracing::info!(%error, "single sign-on login failed");
     let code = match error {
         SignOnError::Unknown => Code::NotFound,
@@ -93,10 +93,10 @@ async fn begin(
     wish: web::Query<SignOnQuery>,
 ) -> HttpResponse {
     let going = async {
-        let name = IntegrationName::parse(&name).map_err(|_| told(&SignOnError::Unknown))?;
+        let name = IntegrationName::parse(&name).map_err(|_| api_error_of(&SignOnError::Unknown))?;
         let redirect_uri = format!("https://{}/console/sso/callback", request.connection_info().host());
         let begun = sign_ons(&admin)?.begin(Side::Administrators, &name, redirect_uri, local(&wish.next)).await;
-        let departure = begun.map_err(|error| told(&error))?;
+        let departure = begun.map_err(|error| api_error_of(&error))?;
         let mut answer = to_provider(&departure);
         set(&mut answer, &departure.cookies)?;
         Ok(answer)
@@ -128,7 +128,7 @@ async fn finish(admin: web::Data<Admin>, request: HttpRequest, callback: Callbac
             admin.login_guard().record(name, &remote_address(&request), &format!("sign-on: {reason}"), None);
         };
         let finished = finished.inspect_err(|error| record(error.name(), &error.to_string()));
-        let arrival = finished.map_err(|error| told(&error))?;
+        let arrival = finished.map_err(|error| api_error_of(&error))?;
         let refused = |error: &ApiError| record(Some(arrival.name.as_str()), &error.detail);
         let state = admin.fresh_view().await.inspect_err(refused)?.state;
         let row = state.administrators.get(&arrival.name).filter(|row| row.enabled);
@@ -156,8 +156,8 @@ pub(super) fn set(answer: &mut HttpResponse, cookies: &[String]) -> Result<(), A
 /// Handles a back-channel logout notification from the provider.
 async fn logged_out(admin: web::Data<Admin>, name: web::Path<String>, body: web::Form<Logout>) -> HttpResponse {
     let ended = async {
-        let name = IntegrationName::parse(&name).map_err(|_| told(&SignOnError::Unknown))?;
-        sign_ons(&admin)?.logged_out(&name, &body.logout_token).await.map_err(|error| told(&error))
+        let name = IntegrationName::parse(&name).map_err(|_| api_error_of(&SignOnError::Unknown))?;
+        sign_ons(&admin)?.logged_out(&name, &body.logout_token).await.map_err(|error| api_error_of(&error))
     };
     match ended.await {
         Ok(()) => HttpResponse::Ok().finish(),

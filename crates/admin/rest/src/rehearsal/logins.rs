@@ -80,7 +80,7 @@ impl<'a> LoginRules<'a> {
         {
             return Err(format!("the name {sent:?} no longer leads to this login").into());
         }
-        if let Some(reason) = login.shut_out(client, now_ms()) {
+        if let Some(reason) = login.denial_reason(client, now_ms()) {
             return Err(reason.into());
         }
         let has_key = |key: &String| {

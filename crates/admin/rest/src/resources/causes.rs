@@ -95,7 +95,7 @@ pub async fn ids(
 
 fn groups(state: &State, scope: &Scope) -> Vec<Group> {
     let mut groups: BTreeMap<(&AccountName, bool, String), Vec<&EventRecord>> = BTreeMap::new();
-    let rows = state.queue.dead_events(EventId(0)).chain(state.queue.doubtful_events(EventId(0)));
+    let rows = state.queue.dead_events(EventId(0)).chain(state.queue.events_with_unknown_outcome(EventId(0)));
     for row in rows.filter(|row| scope.covers(&row.account)).take(EVENTS_MAX) {
         let Some((reason, _, is_unclear)) = trouble(row) else { continue };
         groups

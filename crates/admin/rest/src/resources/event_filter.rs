@@ -119,7 +119,7 @@ fn candidates<'a>(state: &'a State, filter: &EventFilter, from: EventId) -> Rows
     let queue = state.queue_statistics();
     match (filter.state, lane) {
         (Some("dead"), _) => Box::new(state.queue.dead_events(from)),
-        (Some("outcome-unknown"), _) => Box::new(state.queue.doubtful_events(from)),
+        (Some("outcome-unknown"), _) => Box::new(state.queue.events_with_unknown_outcome(from)),
         (Some(EventState::HELD), _) => Box::new(state.queue.held_events(from)),
         (Some("blocked"), _) if queue.blocked == 0 => Box::new(std::iter::empty()),
         (Some("leased"), _) if is_few(queue.leased) => in_order(state, from, state.queue.leased_events()),

@@ -24,7 +24,7 @@ impl<'a> SiteFailures<'a> {
     /// Reads many events, so call it on a blocking thread.
     pub(super) fn of(state: &'a State) -> Self {
         let queue = &state.queue;
-        let stopped = queue.dead_events(EventId(0)).chain(queue.doubtful_events(EventId(0)));
+        let stopped = queue.dead_events(EventId(0)).chain(queue.events_with_unknown_outcome(EventId(0)));
         let running = queue.leased_events().chain(queue.waiting_events()).take(EVENTS_MAX);
         let retried = running.filter_map(|id| queue.events().get(&id)).filter(|event| has_failed_at_step(state, event));
         let mut events = BTreeMap::<_, Vec<_>>::new();

@@ -51,7 +51,7 @@ impl EventSource for LogSource {
             }
             let (log, position) = since(&stream.admin, &self.wanted, self.position.clone()).await;
             self.position = position;
-            let text = Some(told(&log, &mut self.missing)).filter(|text| !text.is_empty());
+            let text = Some(format_events(&log, &mut self.missing)).filter(|text| !text.is_empty());
             if let Some(text) = text.or_else(|| stream.sign_of_life()) {
                 return Some(text);
             }
@@ -60,7 +60,7 @@ impl EventSource for LogSource {
 }
 
 /// Formats one event per line, plus one whenever a node stops or resumes responding.
-fn told(log: &ServerLog, missing: &mut Option<Vec<bool>>) -> String {
+fn format_events(log: &ServerLog, missing: &mut Option<Vec<bool>>) -> String {
     let mut text = String::new();
     let now: Vec<bool> = log.nodes.iter().map(|node| node.failure.is_some()).collect();
     if missing.as_ref() != Some(&now) {
@@ -109,11 +109,11 @@ mod tests {
     #[test]
     fn nodes_are_reported_when_they_disappear_and_return() {
         let mut missing = None;
-        let first = told(&log(&[], None), &mut missing);
+        let first = format_events(&log(&[], None), &mut missing);
         assert!(first.starts_with("event: nodes\nid: 1-17\ndata: [{"), "{first}");
-        assert_eq!(told(&log(&[], None), &mut missing), "");
-        assert!(told(&log(&[], Some("it is down")), &mut missing).contains("it is down"));
-        let again = told(&log(&["a\nb", "c"], None), &mut missing);
+        assert_eq!(format_events(&log(&[], None), &mut missing), "");
+        assert!(format_events(&log(&[], Some("it is down")), &mut missing).contains("it is down"));
+        let again = format_events(&log(&["a\nb", "c"], None), &mut missing);
         let names: Vec<_> = again.lines().filter(|line| line.starts_with("event: ")).collect();
         assert_eq!(names, ["event: nodes", "event: line", "event: line"]);
         assert_eq!(again.matches("id: 1-17").count(), 1, "{again}");

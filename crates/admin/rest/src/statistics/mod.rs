@@ -168,10 +168,10 @@ pub(crate) fn count(
         count_event(&mut counted.row(entry.published_ms, entry.account.clone()).1, entry, needs_person);
         counted.keep_limit()?;
     }
-    Ok(told(state, counted, gaps))
+    Ok(statistics_of(state, counted, gaps))
 }
 
-fn told(state: &State, counted: CountsByInterval, gaps: Vec<RecordGap>) -> Statistics {
+fn statistics_of(state: &State, counted: CountsByInterval, gaps: Vec<RecordGap>) -> Statistics {
     let CountsByInterval { wanted, rows } = counted;
     let kept_since = history::coverage_start(state, Stream::Transfers).map(|start| from_ms(start.since_ms));
     let counted_since =

@@ -193,7 +193,7 @@ fn too_many_rows_are_refused_or_merged_without_a_loss() {
     assert_eq!(counted.keep_limit(), Err(TooManyRows { limit: ROWS_MAX }));
     counted.wanted.excess = ExcessRows::Merge;
     counted.keep_limit().unwrap();
-    let found = told(&state(), counted, Vec::new());
+    let found = statistics_of(&state(), counted, Vec::new());
     assert_eq!(found.per, "period");
     assert_eq!(found.items.len(), ROWS_MAX + 1);
     assert!(found.items.iter().all(|row| row.transfers.count == 2));

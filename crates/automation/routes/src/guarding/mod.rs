@@ -45,7 +45,7 @@ struct Examination<'a> {
 }
 
 impl Examination<'_> {
-    fn object<T>(&mut self, finding: &str) -> Option<T> {
+    fn add_objection<T>(&mut self, finding: &str) -> Option<T> {
         self.objections.push(format!("{} {finding}", self.values.files[self.index].file.path));
         None
     }
@@ -53,11 +53,12 @@ impl Examination<'_> {
     /// A file whose value is missing cannot be checked, so it is held.
     fn text(&mut self, what: &str, template: &str) -> Option<String> {
         match self.values.fill(template, self.index).as_deref().map(str::trim) {
-            Err(error) => self.object(&format!("has no {what}: {error}")),
-            Ok("") => self.object(&format!("has no {what}: {template} is empty")),
-            Ok(text) if text.len() > GuardedFile::TEXT_BYTES_MAX => {
-                self.object(&format!("has no usable {what}: it is longer than {} bytes", GuardedFile::TEXT_BYTES_MAX))
-            }
+            Err(error) => self.add_objection(&format!("has no {what}: {error}")),
+            Ok("") => self.add_objection(&format!("has no {what}: {template} is empty")),
+            Ok(text) if text.len() > GuardedFile::TEXT_BYTES_MAX => self.add_objection(&format!(
+                "has no usable {what}: it is longer than {} bytes",
+                GuardedFile::TEXT_BYTES_MAX
+            )),
             Ok(text) => Some(text.to_owned()),
         }
     }
@@ -66,19 +67,20 @@ impl Examination<'_> {
         let text = self.text("sequence number", template)?;
         let number = text.parse::<u64>().ok().filter(|number| *number <= NumberRange::NUMBER_MAX);
         number.or_else(|| {
-            self.object(&format!("has the sequence number {text:?}, which is not a number of up to 18 digits"))
+            self.add_objection(&format!("has the sequence number {text:?}, which is not a number of up to 18 digits"))
         })
     }
 
     fn compare(&mut self, pair: &str) -> Option<()> {
-        let (left, right) = sides_of(pair).or_else(|| self.object(&format!("cannot be checked with {pair:?}")))?;
+        let (left, right) =
+            sides_of(pair).or_else(|| self.add_objection(&format!("cannot be checked with {pair:?}")))?;
         let (one, other) = (self.text("value to compare", left)?, self.text("value to compare", right)?);
         let is_equal = match (one.parse::<Decimal>(), other.parse::<Decimal>()) {
             (Ok(one), Ok(other)) => one == other,
             _ => one == other,
         };
         let mismatch = ValueMismatch { left: ComparedValue::new(left, &one), right: ComparedValue::new(right, &other) };
-        if is_equal { Some(()) } else { self.object(&mismatch.to_string()) }
+        if is_equal { Some(()) } else { self.add_objection(&mismatch.to_string()) }
     }
 
     fn examine(&mut self, step: &GuardStep) -> GuardedFile {

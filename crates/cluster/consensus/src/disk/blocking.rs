@@ -38,7 +38,7 @@ where
     }
     let (answer, answered) = oneshot::channel();
     thread::Builder::new().name(name.to_owned()).spawn(move || {
-        if let Err(error) = give_way() {
+        if let Err(error) = lower_thread_priority() {
             tracing::debug!(%error, "cannot lower the thread's priority");
         }
         // The receiver is gone if the node is stopping.
@@ -48,7 +48,7 @@ where
 }
 
 /// On Linux, priority is per thread, and these calls accept a thread id in place of a process id.
-fn give_way() -> io::Result<()> {
+fn lower_thread_priority() -> io::Result<()> {
     let own = Some(gettid());
     setpriority_process(own, getpriority_process(own)? + NICENESS)?;
     Ok(())

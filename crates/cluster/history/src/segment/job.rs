@@ -61,10 +61,10 @@ impl<'a> Output<'a> {
 
     /// Reading is much quicker than compressing, and an erasure finds nothing in most segments.
     fn would_drop_any(&self, store: &dyn SegmentStore, segment: &Segment) -> Result<bool, SegmentError> {
-        let stays =
+        let is_retained =
             |record: &Record| record.touched_ms() >= self.expired_before_ms && !self.state.history.is_erased(record);
         let mut records = SegmentReader::open(store, self.state, segment)?.into_records(store, self.state);
-        Ok(records.find(|read| !read.as_ref().is_ok_and(stays)).transpose()?.is_some())
+        Ok(records.find(|read| !read.as_ref().is_ok_and(is_retained)).transpose()?.is_some())
     }
 
     fn finish(self, first: u64, last: u64, replaced: &[Segment]) -> Result<Draft, SegmentError> {

@@ -168,7 +168,7 @@ impl RequestClient {
                 end = keep_alive(&shared.outbox, &shared.class_limits, stats) => end,
                 end = traffic => end,
             };
-            if end.can_be_told() {
+            if end.can_be_sent() {
                 for id in shared.outbox.finish(goodbye(&end)) {
                     shared.answer(id, Err(CallError::NotSent(NotSentReason::ConnectionEnded)));
                 }
@@ -179,7 +179,7 @@ impl RequestClient {
             end
         };
         shared.close(&end);
-        if end.can_be_told() {
+        if end.can_be_sent() {
             linger(&mut reader, &mut write).await;
         }
         end

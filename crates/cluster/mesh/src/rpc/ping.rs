@@ -36,7 +36,7 @@ pub(crate) enum ConnectionEnd {
 
 impl ConnectionEnd {
     /// Whether the reason can still be sent over the connection.
-    pub(crate) fn can_be_told(&self) -> bool {
+    pub(crate) fn can_be_sent(&self) -> bool {
         match self {
             Self::Lost(_) | Self::CutByPeer(_) => false,
             Self::Cut(reason) => !matches!(reason, CutReason::SlowPeer | CutReason::Silent),

@@ -77,7 +77,7 @@ pub(crate) async fn serve(admitted: Admitted, admission: &Admission, serving: Se
                 () = traffic => {}
             }
         }
-        if end.can_be_told() {
+        if end.can_be_sent() {
             outbox.finish(goodbye(&end));
             farewell(&mut writing).await;
         } else if let ConnectionEnd::Cut(reason) = &end {
@@ -86,7 +86,7 @@ pub(crate) async fn serve(admitted: Admitted, admission: &Admission, serving: Se
         end
     };
     outbox.close();
-    if end.can_be_told() {
+    if end.can_be_sent() {
         linger(&mut reader, &mut write).await;
     }
     end

@@ -23,7 +23,7 @@ pub(crate) fn record_activity(state: &mut State, rows: &[Activity], now_ms: u64)
         crate::links::note_download(state, &mut row);
         expectations::count_expected_download(state, &row, now_ms);
         // A fetched file may be replaced or cleaned up, and the recipient of our own link need not be the partner.
-        if let Some(blob) = row.fetched.filter(|_| !row.is_of_staff_link()) {
+        if let Some(blob) = row.fetched.filter(|_| !row.is_through_staff_link()) {
             files::note_download(state, &row.account, &row.path, blob, row.at_ms);
         }
         match (row.kind, &row.failure) {

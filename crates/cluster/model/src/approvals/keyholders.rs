@@ -314,9 +314,10 @@ pub(super) fn note_sharing(state: &mut State, by: Author<'_>, recorded: Option<K
             sharing.password = Some(GivenPassword { password, by: holders, set_ms, outlasts_replacement });
         }
         Some(credential) => {
-            let stays = |other: &str| other != credential && creation_of(state, owner.as_str(), other).is_some();
-            sharing.credentials.retain(|other, _| stays(other));
-            sharing.makers.retain(|other, _| stays(other));
+            let is_other_credential =
+                |other: &str| other != credential && creation_of(state, owner.as_str(), other).is_some();
+            sharing.credentials.retain(|other, _| is_other_credential(other));
+            sharing.makers.retain(|other, _| is_other_credential(other));
             if holders.is_shared() {
                 let others = co_makers(state, &by.0.who, by.1).into_iter().map(|maker| maker.name);
                 let makers: BTreeSet<String> = others.chain([by.0.who.clone()]).collect();

@@ -65,8 +65,8 @@ pub(super) fn add_audit_row(state: &mut State, row: AuditRecord) {
         let Some((&oldest, _)) = state.audit.first() else { break };
         let protected = &state.audit.index.of_administrators;
         let protected_rows = protected.len() as u64 + state.audit.index.extra_rows_of_administrators;
-        let stays = protects && protected.contains(&oldest) && (protected_rows <= limit || keeps_all_rows(state));
-        if stays || state.audit.len() == 1 || state.audit.counted_rows() <= limit {
+        let is_exempt = protects && protected.contains(&oldest) && (protected_rows <= limit || keeps_all_rows(state));
+        if is_exempt || state.audit.len() == 1 || state.audit.counted_rows() <= limit {
             break;
         }
         remove_audit_row(state, oldest);

@@ -14,8 +14,8 @@ use crate::{NoSuchBlob, TooFewReplicas, TooFewZones};
 
 /// The number of copies that a drop must leave. Unlike [`State::needed_replicas`], it does not fall while members are down.
 pub fn lasting_replicas(state: &State) -> usize {
-    let stays = |member: &&Member| member.is_full() && state.members.keeps_contents(member.id);
-    let members = state.members.values().filter(stays).count();
+    let is_lasting_holder = |member: &&Member| member.is_full() && state.members.keeps_contents(member.id);
+    let members = state.members.values().filter(is_lasting_holder).count();
     let least = if state.members.spans_zones() { ZONES_WANTED } else { 1 };
     state.parameters.wanted_replicas().min(members).max(least)
 }

@@ -43,7 +43,7 @@ pub(super) fn can_count(state: &State, row: &Transfer, path: &FilePath) -> bool 
     let is_refused = row.notes.quarantined > 0;
     !(is_placeholder
         || is_refused
-        || crate::links::is_unasked(state, row)
+        || crate::links::is_unrouted_guest_file(state, row)
         || state.contents.is_held(row.blob)
         || crate::parameters::temporary_names(state).contain(path.file_name()))
 }

@@ -3,7 +3,7 @@
 //! Each way in validates its command and describes an [`Arrival`]. No other code can put a file into a folder.
 
 use super::arrival::{Receiver, WayIn, path_before_numbering};
-use super::entries::{dated_after_former, keeping, let_go_of};
+use super::entries::{dated_after_former, keeping, release_entry_contents};
 use super::file::FileRecord;
 use super::folder::Entry;
 use crate::ids::{EventId, TransferId};
@@ -75,7 +75,7 @@ pub(super) fn arrive_moved(state: &mut State, arrival: &Arrival<'_>, routing: Ro
         {
             crate::gate::note_lost_name(state, account, path, lost);
         }
-        let_go_of(state, &former);
+        release_entry_contents(state, &former);
     }
     uploads::end_attempts(state, account, path);
     let is_new = matches!(routing, Routing::NewTransfer { .. });

@@ -123,7 +123,7 @@ pub(crate) fn remove_folder(
     crate::gate::withdraw_folder(state, account, path, &folder)?;
     state.advance_clock(now_ms);
     if let Some(entry) = replace(state, &at, None) {
-        let_go_of(state, &entry);
+        release_entry_contents(state, &entry);
     }
     state.files.drop_locks_within(&at);
     Ok(Outcome::Done)
@@ -150,7 +150,7 @@ pub(super) fn dated_after_former(state: &State, at: &OwnedPath<'_>, entry: Entry
 }
 
 /// Releases the contents of a removed entry.
-pub(super) fn let_go_of(state: &mut State, entry: &Entry) {
+pub(super) fn release_entry_contents(state: &mut State, entry: &Entry) {
     match entry {
         Entry::File(file) => contents::release_content(state, file.blob),
         Entry::Folder(folder) => contents::count_folder(state, Change::Removed, folder),
@@ -272,7 +272,7 @@ pub(super) fn copy_entry(state: &mut State, command: &CopyEntry) -> Result<Outco
 fn put_folder(state: &mut State, relocation: &Relocation<'_>, old: &OwnedPath<'_>, new: &OwnedPath<'_>, entry: Entry) {
     let Relocation { way, account, from, to } = *relocation;
     if let Some(former) = replace(state, new, Some(entry.clone())) {
-        let_go_of(state, &former);
+        release_entry_contents(state, &former);
     }
     uploads::end_attempts(state, account, to);
     let is_large = entry.folder().is_some_and(|folder| !is_small(folder));

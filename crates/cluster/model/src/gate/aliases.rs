@@ -140,7 +140,7 @@ impl Judge<'_> {
             }
         }
         for (alias, count) in counts.into_iter().filter(|(_, count)| *count > 0) {
-            self.object(position, file, Objection::Copies { recipient: alias.clone(), count });
+            self.add_objection(position, file, Objection::Copies { recipient: alias.clone(), count });
         }
     }
 }

@@ -74,7 +74,7 @@ impl Judge<'_> {
         let state = self.passage.state;
         let mut archives = std::iter::successors(Some(file), |inner| state.transfer(*inner)?.member_of()).skip(1);
         if let Some(archive) = archives.find(|archive| state.gate.is_refused(*archive)) {
-            self.object(position, file, Objection::RefusedArchive { archive });
+            self.add_objection(position, file, Objection::RefusedArchive { archive });
         }
     }
 }

@@ -162,10 +162,10 @@ fn approaches_guard(event: &&EventRecord) -> bool {
 impl Judge<'_> {
     pub(super) fn examine_growth(&mut self, position: u32, file: TransferId, standing: &Standing) {
         if standing.next_block_due_ms.is_some() {
-            self.object(position, file, Objection::Unfinished);
+            self.add_objection(position, file, Objection::Unfinished);
         }
         if let Some(other) = standing.continues.filter(|_| standing.is_guarded || self.passage.adds_copy()) {
-            self.object(position, file, Objection::Continues { file: other });
+            self.add_objection(position, file, Objection::Continues { file: other });
         }
 
         // The twins of a beginning are known only after its guard.

@@ -197,7 +197,7 @@ impl Judge<'_> {
         if missed.any(|(index, step)| step.kind() == "guard" && !state.runs.is_excluded(event, index))
             && !state.contents.is_held(passage.files[position as usize].file.blob)
         {
-            self.object(position, file, Objection::Unjudged);
+            self.add_objection(position, file, Objection::Unjudged);
         }
     }
 
@@ -211,9 +211,9 @@ impl Judge<'_> {
         for other in state.gate.twins_of(file).into_iter().chain([file]) {
             let count: u32 = passage.substitutes(file, other).iter().map(|one| one.times).sum();
             if count > 0 && passage.handles_failure() {
-                self.object(position, file, Objection::BeforeFallback { file: other, count });
+                self.add_objection(position, file, Objection::BeforeFallback { file: other, count });
             } else if count > 0 && !crate::runs::is_side_delivery(state, event) {
-                self.object(position, file, Objection::Fallback { file: other, count });
+                self.add_objection(position, file, Objection::Fallback { file: other, count });
             }
         }
     }

@@ -159,7 +159,7 @@ impl Judge<'_> {
             if matches!(other.state, EventState::Ready { .. } | EventState::Leased(_)) {
                 self.wait_for(other.id, "to reach its guard");
             } else {
-                self.object(position, file, Objection::UnknownCopy { file: earlier });
+                self.add_objection(position, file, Objection::UnknownCopy { file: earlier });
             }
         }
     }
@@ -178,18 +178,18 @@ impl Judge<'_> {
         if guarded.is_some() && !period.had_file(file) {
             self.examine_unjudged_files(departure.position, file, period);
             for twin in state.gate.members(file).filter(|twin| is_unaccounted(state, *twin)) {
-                self.object(departure.position, file, Objection::UnknownCopy { file: twin });
+                self.add_objection(departure.position, file, Objection::UnknownCopy { file: twin });
             }
         }
 
         if standing.is_some_and(|row| row.may_be_refetched && !row.is_processed) {
-            self.object(departure.position, file, Objection::LostPeriod { until_ms: period.continued_ms });
+            self.add_objection(departure.position, file, Objection::LostPeriod { until_ms: period.continued_ms });
         } else if self.passage.predates(period, departure.position, file) {
             // A person has ordered a new run of the file itself, and a receiver recognises the key of an old one.
             let is_own_run = run.is_resend() || run.file().is_some_and(|own| own.transfer == file);
             let is_harmless = if had_run { has_key(step) } else { is_own_run && !self.passage.replaces_at_site() };
             if guarded.is_some() || !is_harmless {
-                self.object(departure.position, file, Objection::LostPeriod { until_ms: period.continued_ms });
+                self.add_objection(departure.position, file, Objection::LostPeriod { until_ms: period.continued_ms });
             }
         } else if let Some(standing) = guarded.filter(|row| !row.is_processed)
             && let Some(doubt) =
@@ -197,7 +197,7 @@ impl Judge<'_> {
             && standing.was_compared_with(doubt.continued_ms)
         {
             let objection = Objection::LostMemory { from_ms: doubt.left_ms, until_ms: doubt.continued_ms };
-            self.object(departure.position, file, objection);
+            self.add_objection(departure.position, file, objection);
         }
     }
 }

@@ -143,7 +143,7 @@ impl Gate {
             .is_some_and(|row| row.next_block_due_ms.is_some() && matches!(row.bar, Some(Bar::Replaced { .. })))
     }
 
-    pub(crate) fn is_unasked(&self, file: TransferId) -> bool {
+    pub(crate) fn is_unrouted_guest_file(&self, file: TransferId) -> bool {
         self.standings.get(&file).is_some_and(|row| row.is_unasked)
     }
 

@@ -233,7 +233,7 @@ impl Judge<'_> {
         let Some(latest) = versions.get(&place.digest) else {
             let is_before_all = versions.by_term().next().is_some_and(|(oldest, _)| run.id < *oldest);
             if versions.len() >= state.limits.replaced_paths && is_before_all {
-                self.object(position, place.file, Objection::UnknownVersion);
+                self.add_objection(position, place.file, Objection::UnknownVersion);
             }
             return;
         };
@@ -248,7 +248,7 @@ impl Judge<'_> {
         if is_overtaken && is_older && is_dispensable && self.passage.can_leave_out() {
             self.ruling.left_out.insert(position, LeftOut::ReplacedBy(latest.file));
         } else if is_overtaken || (is_older && self.passage.scheduled_work().is_none()) {
-            self.object(position, place.file, Objection::LaterVersion { file: latest.file });
+            self.add_objection(position, place.file, Objection::LaterVersion { file: latest.file });
         }
     }
 }

@@ -67,7 +67,7 @@ pub(super) struct Judge<'a> {
 }
 
 impl Judge<'_> {
-    pub(super) fn object(&mut self, position: u32, file: TransferId, objection: Objection) {
+    pub(super) fn add_objection(&mut self, position: u32, file: TransferId, objection: Objection) {
         if self.passage.tolerates(&objection) {
             return;
         }
@@ -108,7 +108,7 @@ impl Judge<'_> {
             self.examine_missed_guard(position, file);
             self.examine_archives(position, file);
             if state.gate.standings.get(&file).is_some_and(|row| row.is_quarantined_late) {
-                self.object(position, file, Objection::LateQuarantine);
+                self.add_objection(position, file, Objection::LateQuarantine);
             }
             if let Some(period) = self.lost_period {
                 self.examine_lost_period(departure, file, period);
@@ -160,9 +160,9 @@ impl Judge<'_> {
         match row.filter(|_| partners::check_same_account(state, name, since_ms).is_ok()) {
             Some(row) if row.enabled => {}
             Some(row) => {
-                self.object(position, file, Objection::Disabled { account: name.clone(), version: row.version })
+                self.add_objection(position, file, Objection::Disabled { account: name.clone(), version: row.version })
             }
-            None => self.object(position, file, Objection::Removed { account: name.clone() }),
+            None => self.add_objection(position, file, Objection::Removed { account: name.clone() }),
         }
     }
 
@@ -174,7 +174,7 @@ impl Judge<'_> {
         if state.clock_doubt().is_some() {
             self.ruling.wait.get_or_insert_with(|| crate::ClockDoubt::WAIT_REASON.to_owned());
         } else if let Some(at_ms) = cut_offs_ms.iter().copied().filter(|at_ms| *at_ms <= self.now_ms).max() {
-            self.object(position, file, Objection::CutOff { at_ms });
+            self.add_objection(position, file, Objection::CutOff { at_ms });
         }
     }
 
@@ -183,8 +183,8 @@ impl Judge<'_> {
         match standing.bar {
             None => {}
             Some(Bar::Unchecked { checks }) if makes_checks(run, file, checks) => {}
-            Some(Bar::Unchecked { .. }) => self.object(position, file, Objection::Unchecked),
-            Some(_) if run.is_resend() => self.object(position, file, Objection::Refused),
+            Some(Bar::Unchecked { .. }) => self.add_objection(position, file, Objection::Unchecked),
+            Some(_) if run.is_resend() => self.add_objection(position, file, Objection::Refused),
             Some(Bar::Rejected) => self.ruling.end = Some(format!("{} was rejected", file.in_words())),
             Some(Bar::Replaced { by }) => {
                 self.ruling.end = Some(format!("transfer {file} was replaced by transfer {by}"))
@@ -196,18 +196,18 @@ impl Judge<'_> {
             self.wait_for(holder.id, &format!("to pass transfer {file}"));
         }
         if standing.is_uncertain_download && !standing.is_processed {
-            self.object(position, file, Objection::UncertainDownload);
+            self.add_objection(position, file, Objection::UncertainDownload);
         }
         if standing.may_repeat_old_fetch && !standing.is_processed {
-            self.object(position, file, Objection::OldFetch);
+            self.add_objection(position, file, Objection::OldFetch);
         }
         // A guard that remembers files has compared the two itself.
         let is_compared = standing.is_guarded && standing.kept_until_ms > standing.since_ms;
         if let Some(twin) = standing.late_twin.filter(|_| !is_compared && !standing.is_processed) {
-            self.object(position, file, Objection::LateTwin { file: twin });
+            self.add_objection(position, file, Objection::LateTwin { file: twin });
         }
         if standing.is_withdrawn {
-            self.object(position, file, Objection::Withdrawn);
+            self.add_objection(position, file, Objection::Withdrawn);
         }
         // An archive asks once for each of its entries.
         if self.examined_origins.insert(file) {
@@ -234,7 +234,7 @@ impl Judge<'_> {
         if is_open || is_collected() {
             self.examine_account(position, file, sender, standing.since_ms);
             if let Some(at_ms) = state.settings_of(sender).expires_ms().filter(|at_ms| *at_ms <= self.now_ms) {
-                self.object(position, file, Objection::Expired { account: sender.clone(), at_ms });
+                self.add_objection(position, file, Objection::Expired { account: sender.clone(), at_ms });
             }
         }
         if is_open && !run.route.steps.iter().skip(index as usize).any(|step| step.kind() == "guard") {
@@ -249,7 +249,7 @@ impl Judge<'_> {
             let mut ahead = self.take_turn(position, file, standing, recipient);
             for other in state.gate.twins_of(file).into_iter().chain([file]) {
                 if super::consent::lacks_records(state, other, file) {
-                    self.object(position, file, Objection::UnknownCopy { file: other });
+                    self.add_objection(position, file, Objection::UnknownCopy { file: other });
                 }
                 if other != file {
                     let records = state.gate.records_at(other, recipient).map(|record| record.times);
@@ -272,7 +272,7 @@ impl Judge<'_> {
             count += ahead.len() as u32;
         }
         if count > 0 {
-            self.object(position, file, Objection::Copies { recipient: recipient.clone(), count });
+            self.add_objection(position, file, Objection::Copies { recipient: recipient.clone(), count });
         }
     }
 

@@ -94,7 +94,7 @@ pub(crate) fn note_guard(
 
 /// Records whether a route has asked for a guest's file.
 pub(crate) fn note_guest_file(state: &mut State, upload: &Transfer) {
-    if crate::links::is_unasked(state, upload) && has_gate(state) {
+    if crate::links::is_unrouted_guest_file(state, upload) && has_gate(state) {
         state.gate.change_standing(upload.id, |row| {
             row.is_unasked = true;
             row.add_contents([upload.blob]);
@@ -125,7 +125,7 @@ pub(crate) fn note_resubmission(state: &mut State, file: TransferId, route: &Rou
         let mark = if is_in_doubt(state, file) { Undelivered::GoneInDoubt } else { Undelivered::Gone };
         transfers::change_mark(state, file, transfers::MarkChange::Set(mark));
     }
-    if state.gate.is_unasked(file) && !crate::links::is_unasked(state, &upload) {
+    if state.gate.is_unrouted_guest_file(file) && !crate::links::is_unrouted_guest_file(state, &upload) {
         state.gate.change_standing(file, |row| row.is_unasked = false);
     }
     if state.gate.standings.get(&file).is_some_and(|row| row.bar.is_some()) {

@@ -68,8 +68,8 @@ pub(super) fn give(
     if is_first_use && !matches!(credential, GivenCredential::PgpKey { .. }) {
         grant.uses = 1;
         // The guest of an invitation continues with the tests. Any other holder of the link is shut out.
-        let stays = grant.invitation().is_some();
-        grant.guests.retain(|guest| stays && guest.id == session);
+        let is_invitation = grant.invitation().is_some();
+        grant.guests.retain(|guest| is_invitation && guest.id == session);
         tell_contacts(&mut next, id, &grant)?;
     }
     next.grants.put(id, grant);

@@ -3,7 +3,7 @@
 use super::grant::{Grant, GrantEnd};
 use super::mail::{MailTopic, check_mail, mail_server, public_url, queue_mail};
 use super::mail_limits::MailLimit;
-use super::purpose::let_go;
+use super::purpose::release_holdings;
 use crate::ids::GrantId;
 use crate::{
     AccountName, GrantsUnavailable, NoSuchAccount, NoSuchGrant, Outcome, Rejection, State, TooManyGrants,
@@ -70,7 +70,7 @@ pub(crate) fn end(state: &mut State, id: GrantId, reason: GrantEnd) {
     if grant.is_suspended() {
         super::suspension::note_end(state, &grant, reason);
     }
-    let_go(state, id, &grant);
+    release_holdings(state, id, &grant);
 }
 
 /// Ends a grant, and removes its row.

@@ -114,8 +114,8 @@ impl Grant {
 
     /// Fails for a link to a contact address that may be a leaver's own. A partner answers for the recipients of its own links.
     pub fn check_recipient(&self, state: &State) -> Result<(), LinkRefusal> {
-        let is_of_staff = self.link().is_some_and(|link| !matches!(link.maker, LinkMaker::Login { .. }));
-        if !is_of_staff || !state.formats().has(Feature::StaffPermits) {
+        let is_made_by_staff = self.link().is_some_and(|link| !matches!(link.maker, LinkMaker::Login { .. }));
+        if !is_made_by_staff || !state.formats().has(Feature::StaffPermits) {
             return Ok(());
         }
         let unconfirmed = state.logins_of(&self.account).find(|login| {

@@ -73,10 +73,10 @@ impl Grant {
 }
 
 /// Releases whatever a grant holds. Called exactly once, when the grant ends.
-pub(super) fn let_go(state: &mut State, id: GrantId, grant: &Grant) {
+pub(super) fn release_holdings(state: &mut State, id: GrantId, grant: &Grant) {
     match &grant.purpose {
         GrantPurpose::Invitation(_) => drop_test_file(state, id),
         GrantPurpose::Reset { .. } => {}
-        GrantPurpose::Link(link) => crate::links::let_go(state, link),
+        GrantPurpose::Link(link) => crate::links::release_holdings(state, link),
     }
 }

@@ -79,7 +79,7 @@ impl<'a> Judgement<'a> {
         })
     }
 
-    pub(super) fn object(&mut self, index: usize, finding: &str) {
+    pub(super) fn add_objection(&mut self, index: usize, finding: &str) {
         self.reasons.push(format!("{} {finding}", self.files[index].file.path));
     }
 
@@ -99,7 +99,7 @@ impl<'a> Judgement<'a> {
         };
         let length = self.files[index].file.length;
         if length.max(usual) > length.min(usual).saturating_mul(factor.into()) {
-            self.object(index, &format!("has {length} bytes, but the usual size is {usual} bytes"));
+            self.add_objection(index, &format!("has {length} bytes, but the usual size is {usual} bytes"));
         }
     }
 
@@ -129,7 +129,7 @@ impl<'a> Judgement<'a> {
             None => Sequence::expecting(numbers.first.unwrap_or(number), numbers.cycle(), 0),
         };
         let Some(position) = sequence.position_of(number) else {
-            return self.object(index, &format!("has the number {number}, which is outside its sequence"));
+            return self.add_objection(index, &format!("has the number {number}, which is outside its sequence"));
         };
         let value = format!("{}/{position}/{name}", sequence.generation);
         let fingerprint = Fingerprint::of(&self.memory, Likeness::Number, value.as_bytes());
@@ -154,7 +154,7 @@ impl<'a> Judgement<'a> {
             },
         };
         if let Some(finding) = finding {
-            self.object(index, &finding);
+            self.add_objection(index, &finding);
         }
         if order != Order::Behind {
             self.claim(fingerprint, index);

@@ -68,12 +68,12 @@ impl Judgement<'_> {
     /// `likeness` introduces the names of the other files.
     pub(super) fn object_to_repetition(&mut self, index: usize, likeness: &str, earlier: EarlierFiles) {
         if let Some(others) = earlier.others {
-            self.object(index, &format!("{likeness} {others}"));
+            self.add_objection(index, &format!("{likeness} {others}"));
         }
         if let Some(verdict) = earlier.own_verdict
             && self.rerun_files.insert(index)
         {
-            self.object(index, &format!("is being processed again (earlier check: {verdict})"));
+            self.add_objection(index, &format!("is being processed again (earlier check: {verdict})"));
         }
     }
 

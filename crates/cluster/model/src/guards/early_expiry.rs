@@ -34,7 +34,7 @@ impl Judgement<'_> {
                 in_utc(from_ms),
                 in_utc(until_ms)
             );
-            self.object(index, &finding);
+            self.add_objection(index, &finding);
         }
     }
 }

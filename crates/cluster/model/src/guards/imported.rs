@@ -173,7 +173,7 @@ impl Judgement<'_> {
         let own = file.transfer;
         self.twins.insert((own, TransferId::IMPORTED));
         self.earlier_transfer.get_or_insert(TransferId::IMPORTED);
-        self.object(index, &finding);
+        self.add_objection(index, &finding);
     }
 
     /// Each encryption has other bytes, so only the name can show that an upload repeats an import.
@@ -198,7 +198,7 @@ impl Judgement<'_> {
         if is_known && self.is_name_suspect(index, TransferId(0)) {
             self.twins.insert((own, TransferId::IMPORTED));
             self.earlier_transfer.get_or_insert(TransferId::IMPORTED);
-            self.object(
+            self.add_objection(
                 index,
                 "has the name of an imported file, and may be that file encrypted again: ask the sender",
             );

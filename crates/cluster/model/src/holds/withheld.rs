@@ -34,7 +34,7 @@ fn unpassed_route<'a>(state: &'a State, row: &'a Transfer) -> Option<&'a Route> 
 
 /// No run delivers a rejected file, or a guest's file that no route asks for.
 fn is_barred(state: &State, row: &Transfer) -> bool {
-    row.is_rejected() || crate::links::is_unasked(state, row)
+    row.is_rejected() || crate::links::is_unrouted_guest_file(state, row)
 }
 
 pub(crate) fn inferred_bar(state: &State, row: &Transfer) -> Option<Bar> {
@@ -57,9 +57,9 @@ pub fn is_withheld(state: &State, transfer: TransferId, route: Option<&Route>) -
     }
 
     let delivers = || route.is_none_or(|route| passing_steps(&route.steps).any(|step| step.passes_file_on_in(state)));
-    let Some(row) = state.transfer(transfer) else { return state.gate.is_unasked(transfer) && delivers() };
+    let Some(row) = state.transfer(transfer) else { return state.gate.is_unrouted_guest_file(transfer) && delivers() };
     if state.formats().has(crate::Feature::DeliveryGate) && !state.gate.is_adopting() {
-        return crate::links::is_unasked(state, row) && delivers();
+        return crate::links::is_unrouted_guest_file(state, row) && delivers();
     }
     let evades_checks = |own: &Route| route.is_none_or(|route| checks(route) != checks(own));
     row.is_held() || ((is_barred(state, row) || unpassed_route(state, row).is_some_and(evades_checks)) && delivers())

@@ -15,8 +15,8 @@ impl Activity {
     }
 
     /// Whether the row is hidden from the partner: its recipient, and the name of a step's result, are our own matters.
-    pub fn is_of_staff_link(&self) -> bool {
-        self.link_download().is_some_and(|download| download.is_of_staff)
+    pub fn is_through_staff_link(&self) -> bool {
+        self.link_download().is_some_and(|download| download.is_made_by_staff)
     }
 }
 

@@ -197,6 +197,6 @@ pub(crate) fn share_files(
 }
 
 /// Releases the contents of a link whose grant has ended.
-pub(crate) fn let_go(state: &mut State, link: &Link) {
+pub(crate) fn release_holdings(state: &mut State, link: &Link) {
     contents::release_contents(state, link.kept_contents().collect());
 }

@@ -25,8 +25,8 @@ pub use access::{check_download, check_open, check_upload, is_enabled, may_make,
 pub(crate) use downloads::note_download;
 pub use link::{FileRequest, Link, LinkMaker, LinkSubject, LinkedFile};
 pub use making::{LinkTerms, NewLink, NewLinkSubject, lifetime_max_ms, upload_bytes_max};
-pub(crate) use making::{add_link, let_go, share_files};
+pub(crate) use making::{add_link, release_holdings, share_files};
 pub use refusal::LinkRefusal;
 pub use uploads::{guest_remote, is_routed, rejected_files, split_guest_remote};
-pub(crate) use uploads::{is_unasked, note_requested_file, store_requested};
+pub(crate) use uploads::{is_unrouted_guest_file, note_requested_file, store_requested};
 pub(crate) use withdrawal::cancel_unchecked;

@@ -86,6 +86,6 @@ pub fn is_routed(state: &State, account: &AccountName, folder: &str) -> bool {
 }
 
 /// Whether this is a guest's file that no route asks for. No run delivers it, and it meets no deadline.
-pub(crate) fn is_unasked(state: &State, row: &Transfer) -> bool {
+pub(crate) fn is_unrouted_guest_file(state: &State, row: &Transfer) -> bool {
     row.protocol == Protocol::Link && routes::matching_route(state, &row.account, &row.route_input()).is_none()
 }

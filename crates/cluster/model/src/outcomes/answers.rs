@@ -145,12 +145,12 @@ fn asks_operator(step: &Step) -> bool {
 /// Marks the files that a former cluster may have answered, and holds their open answers.
 pub(crate) fn hold_inherited_answers(state: &mut State) {
     state.runs.watches.change_all(|row| row.answers.is_inherited = true);
-    let is_unasked = |event: &&EventRecord| {
+    let is_queued_without_question = |event: &&EventRecord| {
         matches!(event.state, EventState::Ready { .. } | EventState::Waiting { .. })
             && !event.route.steps.iter().take_while(|step| **step != Step::OnFailure).any(asks_operator)
     };
     let open_answer = |row: &OutcomeWatch| {
-        let event = state.queue.events().get(&row.answers.event?).filter(is_unasked)?;
+        let event = state.queue.events().get(&row.answers.event?).filter(is_queued_without_question)?;
         Some((event.id, row.file.transfer, row.answers.last_started()?))
     };
     let open: Vec<_> = state.runs.watches.values().filter_map(open_answer).collect();

@@ -64,7 +64,7 @@ impl Reasons {
 
 impl Login<'_> {
     /// Why a login cannot be used now, even with the right password. Only for administrators: the client must not learn the reason.
-    pub fn shut_out(self, client: Client, now_ms: u64) -> Option<&'static str> {
+    pub fn denial_reason(self, client: Client, now_ms: u64) -> Option<&'static str> {
         let ([of_account, own], [for_account, for_login]) = (self.limits(), &REASONS);
         if !self.account.enabled {
             Some(for_account.disabled)
@@ -84,10 +84,10 @@ impl Login<'_> {
         }
     }
 
-    /// Like [`Self::shut_out`], for a password login.
-    pub fn shut_out_with_password(self, client: Client, now_ms: u64) -> Option<&'static str> {
+    /// Like [`Self::denial_reason`], for a password login.
+    pub fn password_denial_reason(self, client: Client, now_ms: u64) -> Option<&'static str> {
         let mut limits = self.limits().into_iter().zip(&REASONS);
-        self.shut_out(client, now_ms)
+        self.denial_reason(client, now_ms)
             .or_else(|| limits.find(|(settings, _)| settings.is_keys_only()).map(|(_, reasons)| reasons.keys_only))
     }
 

@@ -18,8 +18,8 @@ impl Account {
 
     /// The delegates' limits that `put` does not set again.
     pub(super) fn delegate_limits_after(&self, put: &PutAccount) -> Vec<StoredSetting> {
-        let stays = |limit: &&StoredSetting| put.settings.iter().all(|new| new.field() != limit.field());
-        self.limits_of_delegate.iter().filter(stays).cloned().collect()
+        let is_untouched = |limit: &&StoredSetting| put.settings.iter().all(|new| new.field() != limit.field());
+        self.limits_of_delegate.iter().filter(is_untouched).cloned().collect()
     }
 }
 

@@ -269,8 +269,8 @@ impl<'a> FileLedger<'a> {
             return;
         }
         let index = self.obligation_for(handover, is_double, fact.at_ms);
-        let is_unasked = self.obligations[index].opened_ms.is_none();
-        let release = if is_unasked { self.spend_release(handover) } else { None };
+        let was_never_opened = self.obligations[index].opened_ms.is_none();
+        let release = if was_never_opened { self.spend_release(handover) } else { None };
         let order = order.filter(|_| is_double).or(release).or(confirmer);
         let count = self.add_copy(fact, handover, index, sent_ms);
         let arrived = self.copies.iter().filter(|copy| {
@@ -279,7 +279,7 @@ impl<'a> FileLedger<'a> {
         let is_whole = arrived.count() >= handover.parts as usize;
         let one = &mut self.obligations[index];
         // Late files have revealed the first delivery, or its end, after a person asked for this one or confirmed it.
-        if is_unasked && order.is_some() {
+        if was_never_opened && order.is_some() {
             one.opened_ms = Some(fact.at_ms);
             one.occasion = Occasion::Arrival;
             one.is_requested_again = is_double;

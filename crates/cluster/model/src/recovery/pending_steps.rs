@@ -26,13 +26,14 @@ pub fn waits_after_restore(state: &State, event: &EventRecord, index: u32) -> bo
     match state.recovery.late.doubts.get(&event.id) {
         Some(steps) => steps.contains(&index),
         None => {
-            event.route.steps.get(index as usize).is_some_and(is_unsafe_to_repeat) && is_unasked(state, event, index)
+            event.route.steps.get(index as usize).is_some_and(is_unsafe_to_repeat)
+                && awaits_operator_question(state, event, index)
         }
     }
 }
 
 /// Releases up to 0.10 did not list the steps in doubt. A later report of the step then shows that an operator has been asked.
-fn is_unasked(state: &State, event: &EventRecord, step: u32) -> bool {
+fn awaits_operator_question(state: &State, event: &EventRecord, step: u32) -> bool {
     let Some(former) = doubting_cluster_of(state, event.id) else { return false };
     let transfer = event.file().and_then(|file| state.transfers.get(&file.transfer));
     let reports = transfer.map_or_else(|| event.steps(), |transfer| &transfer.steps);

@@ -27,7 +27,7 @@ pub struct LinkDownload {
     /// The file's position in the link.
     pub position: usize,
     /// An administrator or a route has made the link.
-    pub is_of_staff: bool,
+    pub is_made_by_staff: bool,
 }
 
 impl DownloadedFile {

@@ -101,7 +101,7 @@ fn is_failed_run(row: &Transfer) -> bool {
 }
 
 /// The row of a published file cannot be kept apart, so it stays while it bars a delivery.
-fn stays(state: &State, row: &Transfer) -> bool {
+fn is_barring_publication(state: &State, row: &Transfer) -> bool {
     !row.brought_contents() && crate::holds::bars_delivery(state, row)
 }
 
@@ -115,7 +115,7 @@ fn is_unrouted_publication(state: &State, row: &Transfer) -> bool {
 
 /// The oldest finished row that need not stay.
 fn oldest_finished(state: &State) -> Option<TransferId> {
-    let is_needed = |row: &Transfer| stays(state, row) || is_unrouted_publication(state, row);
+    let is_needed = |row: &Transfer| is_barring_publication(state, row) || is_unrouted_publication(state, row);
     let may_go = |id: &TransferId| !state.transfers.get(id).is_some_and(is_needed);
     state.transfers.ended.iter().take(STAYING_ROWS_MAX + 1).copied().find(may_go)
 }
@@ -124,7 +124,7 @@ fn oldest_finished(state: &State) -> Option<TransferId> {
 fn least_needed(state: &State) -> Option<TransferId> {
     let ended = &state.transfers.ended;
     let oldest = ended.first().copied().filter(|_| ended.len() > STAYING_ROWS_MAX)?;
-    let bars_nothing = |id: &TransferId| !state.transfers.get(id).is_some_and(|row| stays(state, row));
+    let bars_nothing = |id: &TransferId| !state.transfers.get(id).is_some_and(|row| is_barring_publication(state, row));
     Some(ended.iter().take(STAYING_ROWS_MAX + 1).copied().find(bars_nothing).unwrap_or(oldest))
 }
 
@@ -156,7 +156,8 @@ pub(crate) fn evict_expired(state: &mut State, before_ms: u64, most: usize) {
 
 /// Returns whether the row has left the log.
 pub(crate) fn evict_if_finished(state: &mut State, id: TransferId) -> bool {
-    let may_go = state.transfers.ended.contains(&id) && state.transfers.get(&id).is_some_and(|row| !stays(state, row));
+    let may_go = state.transfers.ended.contains(&id)
+        && state.transfers.get(&id).is_some_and(|row| !is_barring_publication(state, row));
     if may_go {
         evict(state, id);
     }

@@ -138,6 +138,6 @@ fn only_sftp_admits_a_login_that_requires_a_key_and_a_password() {
     assert_eq!(login.protocols(), [Protocol::Sftp]);
     for protocol in [Protocol::Https, Protocol::Sftp, Protocol::Ftps, Protocol::Ftp, Protocol::As2] {
         let client = partners::Client { address: [192, 0, 2, 7].into(), protocol };
-        assert_eq!(login.shut_out(client, CREATED_MS).is_none(), protocol == Protocol::Sftp, "{protocol:?}");
+        assert_eq!(login.denial_reason(client, CREATED_MS).is_none(), protocol == Protocol::Sftp, "{protocol:?}");
     }
 }

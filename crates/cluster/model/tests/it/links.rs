@@ -277,7 +277,7 @@ fn a_resumed_download_counts_once_when_its_last_byte_is_sent() {
     let file = link(&state, id).files()[0].file.clone();
     let mut send = |start: u64, bytes: u64| {
         let read = DownloadedFile { transfer: file.transfer, length: file.length, sha256: file.sha256 };
-        let through = LinkDownload { grant: id, position: 0, is_of_staff: false };
+        let through = LinkDownload { grant: id, position: 0, is_made_by_staff: false };
         let row = Activity {
             account: name("b"),
             kind: ActivityKind::Download,

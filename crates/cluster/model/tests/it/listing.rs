@@ -29,7 +29,7 @@ proptest! {
         let in_state = |name: &'static str| move |event: &EventRecord| event.state.name() == name;
         let after = |name| found(&state, |event| event.id >= from && in_state(name)(event));
         prop_assert_eq!(state.queue.dead_events(from).map(|event| event.id).collect::<Vec<_>>(), after("dead"));
-        prop_assert_eq!(state.queue.doubtful_events(from).map(|event| event.id).collect::<Vec<_>>(), after("outcome-unknown"));
+        prop_assert_eq!(state.queue.events_with_unknown_outcome(from).map(|event| event.id).collect::<Vec<_>>(), after("outcome-unknown"));
         prop_assert_eq!(sorted(state.queue.leased_events()), found(&state, in_state("leased")));
         prop_assert_eq!(sorted(state.queue.waiting_events()), found(&state, in_state("waiting")));
         for (id, lane, counts) in state.queue.lanes_from(LaneId(0)) {

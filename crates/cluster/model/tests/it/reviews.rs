@@ -276,8 +276,9 @@ fn credentials_stop_unless_the_provider_has_vouched_in_time() {
         Command::set_parameter(change, "root".to_owned(), now_ms)
     };
     let client = partners::Client { address: [192, 0, 2, 1].into(), protocol: Protocol::Sftp };
-    let works =
-        |state: &State, number: u64| state.login(&name("vouched")).unwrap().shut_out(client, day(number)).is_none();
+    let works = |state: &State, number: u64| {
+        state.login(&name("vouched")).unwrap().denial_reason(client, day(number)).is_none()
+    };
     let mut state = upgraded();
     apply(&mut state, with_provider(day(0)));
     apply(&mut state, vec![signed_on("1", day(0))]);

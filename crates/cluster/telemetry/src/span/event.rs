@@ -51,7 +51,7 @@ pub enum StepEnd<'a> {
 }
 
 impl<'a> RunEnd<'a> {
-    fn told(self) -> (&'static str, Option<&'a str>) {
+    fn result_and_reason(self) -> (&'static str, Option<&'a str>) {
         match self {
             Self::Done => ("done", None),
             Self::Failed { reason } => ("failed", Some(reason)),
@@ -64,10 +64,10 @@ impl<'a> RunEnd<'a> {
 impl<'a> StepEnd<'a> {
     /// The name used in attributes and labels.
     pub fn name(self) -> &'static str {
-        self.told().0
+        self.result_and_reason().0
     }
 
-    fn told(self) -> (&'static str, Option<&'a str>) {
+    fn result_and_reason(self) -> (&'static str, Option<&'a str>) {
         match self {
             Self::Succeeded => ("succeeded", None),
             Self::Failed { reason } => ("failed", Some(reason)),
@@ -107,7 +107,7 @@ impl EventSpan {
     }
 
     pub fn end(self, end: RunEnd<'_>) {
-        let (result, reason) = end.told();
+        let (result, reason) = end.result_and_reason();
         finish(self.0, result, reason);
     }
 }
@@ -123,7 +123,7 @@ impl StepSpan {
     }
 
     pub fn end(self, end: StepEnd<'_>) {
-        let (result, reason) = end.told();
+        let (result, reason) = end.result_and_reason();
         finish(self.0, result, reason);
     }
 }

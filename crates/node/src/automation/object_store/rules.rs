@@ -86,11 +86,11 @@ impl<'a> MovePlanner<'a> {
         let id = contents.contents_of(blob);
         let (begun_ms, (length, _)) = ((id.0 >> RANDOM_BITS) as u64, contents.clear_digest(id)?);
         let position = self.rules.iter().position(|rule| begun_ms <= rule.until_ms && length >= rule.least_bytes)?;
-        let stays = contents.objects().contains(&blob)
+        let must_be_kept = contents.objects().contains(&blob)
             || contents.carried().contains(&blob)
             || contents.is_held(id)
             || self.passing.get_or_init(|| PassingReferences::of(state)).are_all_of(state, blob);
-        (!stays).then_some(position)
+        (!must_be_kept).then_some(position)
     }
 
     /// Verifying an object needs no local copy, so any running node does it.

@@ -95,7 +95,7 @@ impl Repairs {
         }
     }
 
-    fn go_first(&self, now: Duration) -> bool {
+    fn has_priority(&self, now: Duration) -> bool {
         self.contents > 0 && now < self.since + REPAIR_PATIENCE
     }
 }
@@ -209,7 +209,7 @@ impl Planner {
             self.copies.idle(inputs.now_ms);
             return None;
         }
-        if self.missing.go_first(inputs.now) {
+        if self.missing.has_priority(inputs.now) {
             status.waits.push("missing copies are replaced first".to_owned());
             return None;
         }
@@ -278,7 +278,7 @@ impl Planner {
             return None;
         }
         let may_take = is_new || state.members.spans_zones() || inputs.mode == RebalanceMode::Always;
-        let awaits_repair = self.repairs.go_first(inputs.now);
+        let awaits_repair = self.repairs.has_priority(inputs.now);
         if !may_take || shares.donors(node, if self.is_taking { Gap::END } else { Gap::BEGIN }).is_empty() {
             self.moves.idle(inputs.now_ms);
         } else if awaits_repair {

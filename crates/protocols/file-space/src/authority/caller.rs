@@ -198,7 +198,7 @@ impl Caller {
     /// Fails if the partner could no longer log in with the same credentials.
     pub fn check(&self, state: &State) -> Result<(), Problem> {
         self.partners.refuse_expired_state()?;
-        if let Some(reason) = self.login_in(state)?.shut_out(self.client, now_ms()) {
+        if let Some(reason) = self.login_in(state)?.denial_reason(self.client, now_ms()) {
             Err(Problem::new(&codes::ACCOUNT_DISABLED, reason))
         } else if self.end_signal.as_ref().is_some_and(|signal| signal.is_set()) {
             Err(Problem::new(&codes::ACCOUNT_CHANGED, ENDED_BY_STAFF))

@@ -22,7 +22,7 @@ pub struct GuestProof {
     /// The file's position in the link. `None` for an upload.
     position: Option<usize>,
     recipient: String,
-    is_of_staff: bool,
+    is_made_by_staff: bool,
 }
 
 /// A guest learns nothing about the account, the maker or the scanner.
@@ -84,7 +84,7 @@ impl GuestProof {
     }
 
     pub(crate) fn download(&self) -> Option<LinkDownload> {
-        Some(LinkDownload { grant: self.grant, position: self.position?, is_of_staff: self.is_of_staff })
+        Some(LinkDownload { grant: self.grant, position: self.position?, is_made_by_staff: self.is_made_by_staff })
     }
 }
 
@@ -99,8 +99,8 @@ impl Caller {
     ) -> Result<Self, Problem> {
         let grant = grants::guest_grant(state, id, session, now_ms()).ok_or(LinkRefusal::Over)?;
         let login = grant.link().ok_or(LinkRefusal::Over)?.login();
-        let (recipient, is_of_staff) = (grant.recipient.clone(), login.is_none());
-        let proof = GuestProof { grant: id, session, position, recipient, is_of_staff };
+        let (recipient, is_made_by_staff) = (grant.recipient.clone(), login.is_none());
+        let proof = GuestProof { grant: id, session, position, recipient, is_made_by_staff };
         proof.link(state, &grant.account)?;
         let (login, client) = (login.unwrap_or(&grant.account).clone(), Client { protocol: Protocol::Link, address });
         Ok(Self::new(partners, state, login, client, Proof::Guest(Box::new(proof))))

@@ -58,7 +58,7 @@ impl<'a> Rights<'a> {
             Operation::Move { from, to, replaces } => {
                 self.move_from(from, to)?;
                 // Renaming within the same folder needs only `rename`.
-                let is_plain = stays(from, to) && !self.exists(to) && !self.has_rules_within(to);
+                let is_plain = is_in_same_folder(from, to) && !self.exists(to) && !self.has_rules_within(to);
                 if is_plain { Ok(()) } else { self.put_at(to, *replaces) }
             }
             Operation::Copy { from, to, replaces, is_shallow } => {
@@ -94,7 +94,7 @@ impl<'a> Rights<'a> {
     fn move_from(self, from: &FilePath, to: &FilePath) -> Result<(), Problem> {
         let (source, is_file) = (from.as_str(), self.state.file(self.account, from).is_some());
         // Many clients upload under a temporary name, so the rename counts as part of the upload.
-        if is_file && stays(from, to) && files::temporary_names(self.state).contain(from.file_name()) {
+        if is_file && is_in_same_folder(from, to) && files::temporary_names(self.state).contain(from.file_name()) {
             self.within(Right::Write, source).or_else(|_| self.take_away(Right::Rename, from))?;
         } else {
             self.take_away(Right::Rename, from)?;
@@ -147,7 +147,7 @@ impl<'a> Rights<'a> {
     }
 }
 
-fn stays(from: &FilePath, to: &FilePath) -> bool {
+fn is_in_same_folder(from: &FilePath, to: &FilePath) -> bool {
     folder_of(from.as_str()) == folder_of(to.as_str())
 }
 

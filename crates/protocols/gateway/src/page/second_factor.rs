@@ -114,7 +114,7 @@ pub(super) async fn check(context: &Context, head: RequestHead<'_>, payload: Pay
     let state = context.latest_or_refuse().await?;
     let login = state.login(&half.account).filter(|login| login.row.version == half.version);
     let changed = "the account changed before the one-time code was entered";
-    if let Some(reason) = login.map_or(Some(changed), |login| login.shut_out(head.client(), now_ms())) {
+    if let Some(reason) = login.map_or(Some(changed), |login| login.denial_reason(head.client(), now_ms())) {
         context.activity.refused(&half.account, head.client(), reason);
         return Ok(again());
     }

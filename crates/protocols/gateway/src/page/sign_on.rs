@@ -89,7 +89,7 @@ pub(super) async fn answer(
     let query = actix_web::web::Query::<SignOnQuery>::from_query(head.uri.query().unwrap_or_default());
     let next = query.map(|wish| wish.into_inner().next).unwrap_or_default();
     let redirect_uri = format!("https://{host}{SIGN_ON}callback");
-    let departure = sign_ons.begin(Side::Partners, &name, redirect_uri, local(&next)).await.map_err(told)?;
+    let departure = sign_ons.begin(Side::Partners, &name, redirect_uri, local(&next)).await.map_err(problem_of)?;
     let mut answer = to_provider(context, head, &departure);
     set(&mut answer, &departure.cookies)?;
     Ok(answer)
@@ -116,7 +116,7 @@ async fn finish(
     let record = |name: Option<&str>, reason: &str| {
         context.activity.refused_as(name, head.client(), &format!("sign-on: {reason}"), None);
     };
-    let arrival = arrival.inspect_err(|error| record(error.name(), &error.to_string())).map_err(told)?;
+    let arrival = arrival.inspect_err(|error| record(error.name(), &error.to_string())).map_err(problem_of)?;
     let admitted = admit(context, head, &arrival.name).await;
     let state = admitted.inspect_err(|problem| record(Some(arrival.name.as_str()), problem.detail()))?;
     let cookie = open_session(context, head, (arrival.name, None), arrival.session_end_ms, &state).await?;
@@ -130,7 +130,7 @@ async fn finish(
 async fn admit(context: &Context, head: RequestHead<'_>, account: &AccountName) -> Result<Arc<State>, Problem> {
     let state = context.latest_or_refuse().await?;
     let login = state.login(account).filter(|login| login.is_first()).ok_or_else(flotilla_file_space::refused)?;
-    match login.shut_out(head.client(), flotilla_file_space::now_ms()) {
+    match login.denial_reason(head.client(), flotilla_file_space::now_ms()) {
         Some(reason) => Err(Problem::new(&codes::ACCOUNT_DISABLED, reason)),
         None => Ok(state),
     }
@@ -144,7 +144,7 @@ pub(super) fn set(answer: &mut HttpResponse, cookies: &[String]) -> Result<(), P
     Ok(())
 }
 
-fn told(error: SignOnError) -> Problem {
+fn problem_of(error: SignOnError) -> Problem {
     tracing::info!(%error, "a login through a provider failed");
     let code = match &error {
         SignOnError::Unknown => &codes::NOT_FOUND,

@@ -203,7 +203,7 @@ enum Difference<'a> {
 
 impl Difference<'_> {
     fn in_words(&self) -> String {
-        let verb = |stays: bool| if stays { "set" } else { "remove" };
+        let verb = |is_set: bool| if is_set { "set" } else { "remove" };
         match self {
             Self::Integration(name, request) => format!("{} the integration {name}", verb(request.is_some())),
             Self::Route(account, kind, route) => format!("{} {kind} of {account}", verb(route.is_some())),

@@ -12,7 +12,7 @@ const OF_STAFF: &str = "staff";
 const OF_PARTNER: &str = "partner";
 
 fn maker(link: LinkDownload) -> &'static str {
-    if link.is_of_staff { OF_STAFF } else { OF_PARTNER }
+    if link.is_made_by_staff { OF_STAFF } else { OF_PARTNER }
 }
 
 pub(super) fn pack(file: &ActivityFile) -> String {
@@ -58,7 +58,8 @@ pub(super) fn unpack(text: &str) -> Option<ActivityFile> {
         [Some(grant), Some(position), Some(start), Some(maker @ (OF_STAFF | OF_PARTNER))] => {
             let grant = GrantId(grant.parse().ok()?);
             file.start = start.parse().ok()?;
-            file.link = Some(LinkDownload { grant, position: position.parse().ok()?, is_of_staff: maker == OF_STAFF });
+            file.link =
+                Some(LinkDownload { grant, position: position.parse().ok()?, is_made_by_staff: maker == OF_STAFF });
         }
         _ => return None,
     }

@@ -32,7 +32,7 @@ fn a_download_keeps_its_bytes_its_digest_and_its_weight() {
     assert_eq!(row.target, None);
     assert_eq!(row.login(), Some(&name));
     assert_eq!(row.sent_range(), 10..30);
-    assert!(row.is_of_staff_link());
+    assert!(row.is_through_staff_link());
     assert_eq!(row.text_bytes(), target.len());
 }
 

@@ -62,7 +62,7 @@ impl Queue {
                 let times = next.map_or(u64::MAX, |(next_pass, _)| (next_pass - pass).div_ceil(served.stride).max(1));
                 let wanted = if is_wanted.is_some() { 1 } else { times.min(count - choice.count) };
                 pass += served.give(wanted, choice) * served.stride;
-                is_open = self.go_on(&mut served, is_wanted);
+                is_open = self.advance_lane(&mut served, is_wanted);
             }
             choice.passes.insert((origin, lane), pass);
             if is_open {
@@ -75,7 +75,7 @@ impl Queue {
         let stride = self.lanes.get(&lane)?.stride();
         let none = ((lane, origin, 0), Run { first: EventId(0), count: 0 });
         let mut open = Open { runs: self.ready_from(none.0), next: none, stride };
-        self.go_on(&mut open, is_wanted).then_some(open)
+        self.advance_lane(&mut open, is_wanted).then_some(open)
     }
 
     fn ready_from(&self, first: ReadyKey) -> Box<dyn Iterator<Item = (ReadyKey, Run)> + '_> {
@@ -84,7 +84,7 @@ impl Queue {
     }
 
     /// Advances to the lane's next wanted event, if there is one.
-    fn go_on<'a>(&'a self, open: &mut Open<'a>, is_wanted: Wanted<'_>) -> bool {
+    fn advance_lane<'a>(&'a self, open: &mut Open<'a>, is_wanted: Wanted<'_>) -> bool {
         loop {
             if open.next.1.count == 0 {
                 match open.runs.next() {

@@ -115,7 +115,7 @@ impl Queue {
     }
 
     /// Events with an unknown outcome, starting at `from`, in id order.
-    pub fn doubtful_events(&self, from: EventId) -> impl Iterator<Item = &EventRecord> {
+    pub fn events_with_unknown_outcome(&self, from: EventId) -> impl Iterator<Item = &EventRecord> {
         self.index.outcome_unknown.range(from..).filter_map(|id| self.events.get(id))
     }
 

@@ -184,7 +184,7 @@ fn a_login_can_be_closed_until_a_leavers_credentials_are_replaced() {
         Command::Partners(PutAccount(PutAccount { password, ..PutAccount::new(name("a"), CREATED_MS) }))
     };
     let client = flotilla_model::partners::Client { address: [192, 0, 2, 7].into(), protocol: Protocol::Sftp };
-    let is_open = |state: &State| state.login(&name("a")).unwrap().shut_out(client, CREATED_MS).is_none();
+    let is_open = |state: &State| state.login(&name("a")).unwrap().denial_reason(client, CREATED_MS).is_none();
     apply(&mut state, [attributed("password", &put("given")), removal("ada")]);
     assert!(is_open(&state));
 
