@@ -226,7 +226,7 @@ pub(super) fn run_node(config: NodeConfig, file: PathBuf, runtime: Runtime, sign
     let loops = Loops::default();
     runtime.spawn(loops.keep("memory", breathe));
     let console = Box::new(flotilla_console::routes(&MANUAL));
-    match flotilla_node::run(config, file, (runtime, signals), log, loops, console)? {
+    match flotilla_node::run(config, file, runtime, signals, log, loops, console)? {
         RunEnd::Stopped => Ok(()),
         RunEnd::Fatal(reason) => Err(coded(FATAL, reason)),
         RunEnd::Removed(reason) => Err(coded(REMOVED, reason)),

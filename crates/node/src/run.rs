@@ -43,7 +43,8 @@ pub enum RunEnd {
 pub fn run(
     config: NodeConfig,
     file: PathBuf,
-    (runtime, signals): (Runtime, Signals),
+    runtime: Runtime,
+    signals: Signals,
     log: ProcessLog,
     loops: Loops,
     console: Box<ConsoleRoutes>,

@@ -77,7 +77,7 @@ pub(crate) async fn run(arguments: &DrillArguments) -> Result<()> {
     report::prepare_folder(&report_dir)?;
     let outcome = match arguments.promotions {
         Some(count) => {
-            unless_ended(promote_repeatedly(arguments, count, (&binary, &dir, &report_dir), &mut record)).await
+            unless_ended(promote_repeatedly(arguments, count, &binary, &dir, &report_dir, &mut record)).await
         }
         None => {
             progress("starting two zones of two nodes, and a witness");
@@ -101,7 +101,9 @@ pub(crate) async fn run(arguments: &DrillArguments) -> Result<()> {
 async fn promote_repeatedly(
     arguments: &DrillArguments,
     count: u32,
-    (binary, dir, report_dir): (&Path, &Path, &Path),
+    binary: &Path,
+    dir: &Path,
+    report_dir: &Path,
     record: &mut DrillRecord,
 ) -> Result<()> {
     for number in 1..=count {

@@ -70,11 +70,13 @@ struct ChangeCell<'a> {
 pub(super) async fn run(
     server: &Server,
     account: String,
-    (change, source, way): (Change, Source, Way),
+    change: Change,
+    source: Source,
+    way: Way,
     status: Option<Status>,
     findings: &mut Findings,
 ) -> Result<()> {
-    let mut fixture = Fixture::new(server, account, Some(LIBRARY.to_owned()), (source, way)).await?;
+    let mut fixture = Fixture::new(server, account, Some(LIBRARY.to_owned()), source, way).await?;
     let has_key = matches!(change, Change::KeyRemoved | Change::KeysOnlyWithKey);
     let key = if has_key { fixture.use_key().await? } else { String::new() };
     fixture.set(Source::Group, json!({"bytes_per_second": BYTES_PER_SECOND})).await?;

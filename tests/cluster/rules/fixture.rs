@@ -97,7 +97,8 @@ impl Server {
     pub(super) async fn prepare(
         &self,
         account: &str,
-        (method, path): (&str, &str),
+        method: &str,
+        path: &str,
         complete: impl FnOnce(reqwest::RequestBuilder) -> reqwest::RequestBuilder,
     ) -> Result<reqwest::Response> {
         let request = self.http.request(method.parse()?, self.scene.file_url(0, path));
@@ -108,12 +109,12 @@ impl Server {
 
     /// Locks a file and returns the lock token.
     pub(super) async fn lock(&self, account: &str, path: &str) -> Result<String> {
-        let response = self.prepare(account, ("LOCK", path), |request| request.body(LOCK)).await?;
+        let response = self.prepare(account, "LOCK", path, |request| request.body(LOCK)).await?;
         Ok(response.headers().get("lock-token").context("the lock has no token")?.to_str()?.to_owned())
     }
 
     pub(super) async fn put(&self, account: &str, path: &str, bytes: Vec<u8>) -> Result<()> {
-        self.prepare(account, ("PUT", path), |request| request.body(bytes)).await?.bytes().await?;
+        self.prepare(account, "PUT", path, |request| request.body(bytes)).await?.bytes().await?;
         Ok(())
     }
 }
@@ -137,7 +138,8 @@ impl<'a> Fixture<'a> {
         server: &'a Server,
         account: String,
         owner: Option<String>,
-        (source, way): (Source, Way),
+        source: Source,
+        way: Way,
     ) -> Result<Self> {
         let login = if source.has_further_login() { format!("erp@{account}") } else { account.clone() };
         let fixture =

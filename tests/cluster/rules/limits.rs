@@ -41,12 +41,14 @@ struct Imposed<'a> {
 pub(super) async fn run(
     server: &Server,
     account: String,
-    (limit, source, way): (Limit, Source, Way),
+    limit: Limit,
+    source: Source,
+    way: Way,
     status: Option<Status>,
     findings: &mut Findings,
 ) -> Result<()> {
     let owner = matches!(source, Source::Share | Source::Member).then(|| format!("{account}-owner"));
-    let fixture = Fixture::new(server, account, owner, (source, way)).await?;
+    let fixture = Fixture::new(server, account, owner, source, way).await?;
     let cell = LimitCell { fixture: &fixture, limit, source, way, plan: Plan::of(limit, source, way), status };
     let is_refusing = cell.plan.attempts.iter().any(|(verdict, _)| *verdict == Verdict::Refused);
     ensure!(!cell.plan.attempts.is_empty(), "the cell tries nothing");
@@ -129,7 +131,7 @@ impl<'a> LimitCell<'a> {
         let colleague = if self.files().any(is_hidden) { Some(self.fixture.add_colleague().await?) } else { None };
         for path in self.files() {
             if path.ends_with('/') {
-                server.prepare(account, ("MKCOL", path), |request| request).await?;
+                server.prepare(account, "MKCOL", path, |request| request).await?;
             } else if let Some(colleague) = colleague.as_deref().filter(|_| is_hidden(path)) {
                 server.put(colleague, path, contents(self.file_bytes())).await?;
             } else {
@@ -140,7 +142,7 @@ impl<'a> LimitCell<'a> {
             // A folder with a held file can be copied. The copy must be held, too.
             let target = format!("{}/files/copies", server.node().transfer_url());
             let complete = |copy: RequestBuilder| copy.header("destination", target).header("overwrite", "T");
-            server.prepare(account, ("COPY", "box/copied"), complete).await?;
+            server.prepare(account, "COPY", "box/copied", complete).await?;
         }
         Ok(())
     }
@@ -220,7 +222,7 @@ impl<'a> LimitCell<'a> {
         for (path, token) in &imposed.locks {
             self.fixture
                 .server
-                .prepare(self.locker(), ("UNLOCK", path), |unlock| unlock.header("lock-token", token))
+                .prepare(self.locker(), "UNLOCK", path, |unlock| unlock.header("lock-token", token))
                 .await?;
         }
         if self.limit == Limit::Held {

@@ -89,8 +89,8 @@ async fn run_cell(server: &Server, number: usize, rule: Rule, source: Source, wa
     let account = format!("cell{number}");
     let running = async {
         match rule {
-            Rule::Limit(limit) => limits::run(server, account, (limit, source, way), status, &mut findings).await,
-            Rule::Change(change) => changes::run(server, account, (change, source, way), status, &mut findings).await,
+            Rule::Limit(limit) => limits::run(server, account, limit, source, way, status, &mut findings).await,
+            Rule::Change(change) => changes::run(server, account, change, source, way, status, &mut findings).await,
         }
     };
     match tokio::time::timeout(DEADLINE, running).await {

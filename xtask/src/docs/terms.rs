@@ -107,15 +107,15 @@ pub(super) fn retired() -> Result<Vec<String>> {
 /// The text without code, where programs keep their older names, and without the words that a page lists for the search.
 fn prose(path: &str, text: &str) -> String {
     if path.contains("/templates/") {
-        return without(&without(text, ("{%", "%}")), ("{{", "}}"));
+        return without(&without(text, "{%", "%}"), "{{", "}}");
     }
-    let text = if path == HELP { text.replace("```", "") } else { without(text, ("```", "```")) };
+    let text = if path == HELP { text.replace("```", "") } else { without(text, "```", "```") };
     let lines = text.lines().filter(|line| !line.starts_with("Also known as:"));
-    lines.map(|line| without(&without(line, ("`", "`")), ("](", ")"))).collect::<Vec<_>>().join("\n")
+    lines.map(|line| without(&without(line, "`", "`"), "](", ")")).collect::<Vec<_>>().join("\n")
 }
 
 /// Replaces each part from `start` to `end` with a word that is in no list.
-fn without(text: &str, (start, end): (&str, &str)) -> String {
+fn without(text: &str, start: &str, end: &str) -> String {
     let (mut kept, mut rest) = (String::new(), text);
     while let Some((before, inside)) = rest.split_once(start)
         && let Some((_, after)) = inside.split_once(end)

@@ -14,7 +14,7 @@ fn scene(own: u64, primary: u64) -> Scene {
 
 /// The first zone, which had the primary, is cut off at 0 ms. `own` is elected at 700 ms, and the links are silent from 1,200 ms.
 /// `former_ms` is when `slow` last heard the former primary, if it reports that.
-fn after_cut(mut scene: Scene, own: u64, (slow, former_ms): (u64, Option<u64>)) -> Vec<(u64, Effect)> {
+fn after_cut(mut scene: Scene, own: u64, slow: u64, former_ms: Option<u64>) -> Vec<(u64, Effect)> {
     (scene.raft.term, scene.raft.primary, scene.raft.is_primary) = (6, Some(NodeId(own)), true);
     let mut decided = Vec::new();
     for now_ms in (700..=3_200).step_by(50) {
@@ -45,19 +45,19 @@ fn both_lost(at_ms: u64) -> [(u64, Effect); 2] {
 
 #[test]
 fn a_new_primary_declares_a_zone_lost_as_soon_as_its_fences_have_closed() {
-    assert_eq!(after_cut(scene(3, 1), 3, (5, Some(0))), both_lost(1_750));
-    assert_eq!(after_cut(scene(3, 1), 3, (5, Some(200))), both_lost(1_950), "the witness was cut off later");
-    assert_eq!(after_cut(scene(3, 1), 3, (5, None)), both_lost(2_450), "without a report, the election counts");
+    assert_eq!(after_cut(scene(3, 1), 3, 5, Some(0)), both_lost(1_750));
+    assert_eq!(after_cut(scene(3, 1), 3, 5, Some(200)), both_lost(1_950), "the witness was cut off later");
+    assert_eq!(after_cut(scene(3, 1), 3, 5, None), both_lost(2_450), "without a report, the election counts");
     let mut without_zones = scene(3, 1);
     without_zones.cluster.set_zone(1, None);
-    assert_eq!(after_cut(without_zones, 3, (5, Some(0))), both_lost(2_950));
+    assert_eq!(after_cut(without_zones, 3, 5, Some(0)), both_lost(2_950));
 }
 
 #[test]
 fn the_reports_of_voters_that_did_not_elect_the_primary_do_not_count() {
     let mut changed = scene(3, 1);
     changed.raft.voters = [3, 4, 5].map(NodeId).into();
-    assert_eq!(after_cut(changed, 3, (5, Some(0))), both_lost(2_450));
+    assert_eq!(after_cut(changed, 3, 5, Some(0)), both_lost(2_450));
 }
 
 #[test]
@@ -88,7 +88,7 @@ fn a_returning_node_has_time_to_connect_its_link() {
 fn an_elected_witness_declares_the_zone_lost_before_it_hands_over() {
     let reason = "this node is a witness, and a full node can be the primary";
     let hand_over = (1_800, Effect::TransferLeadership { to: NodeId(3), reason });
-    assert_eq!(after_cut(scene(5, 1), 5, (3, Some(0))), [&both_lost(1_750)[..], &[hand_over]].concat());
+    assert_eq!(after_cut(scene(5, 1), 5, 3, Some(0)), [&both_lost(1_750)[..], &[hand_over]].concat());
 }
 
 #[test]

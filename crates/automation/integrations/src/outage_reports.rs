@@ -45,9 +45,9 @@ pub fn outage_reports(state: &State, node: NodeId, now_ms: u64) -> impl Iterator
             }
             _ => return None,
         };
-        let published = notice.as_ref().map(|notice| notice.events(state, (&site(), outage), node, now_ms));
+        let published = notice.as_ref().map(|notice| notice.events(state, &site(), outage, node, now_ms));
         let mut commands = published.unwrap_or_default();
-        commands.push(outage_command(state, (name, node), news, now_ms));
+        commands.push(outage_command(state, name, node, news, now_ms));
         Some(OutageReport { site: name.clone(), text: notice.map(|notice| notice.text), commands })
     })
 }
@@ -107,7 +107,8 @@ impl Notice {
     fn events(
         &self,
         state: &State,
-        (site, outage): (&SiteAvailability<'_>, &SiteOutage),
+        site: &SiteAvailability<'_>,
+        outage: &SiteOutage,
         node: NodeId,
         now_ms: u64,
     ) -> Vec<Command> {

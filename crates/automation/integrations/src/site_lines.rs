@@ -26,7 +26,8 @@ pub struct LinePlan {
 
 pub(crate) fn outage_command(
     state: &State,
-    (name, node): (&IntegrationName, NodeId),
+    name: &IntegrationName,
+    node: NodeId,
     news: OutageNews,
     now_ms: u64,
 ) -> Command {
@@ -52,7 +53,7 @@ pub fn plan_lines(state: &State, node: NodeId, now_ms: u64) -> LinePlan {
         } else {
             outage.and_then(|outage| line.probe(outage, now_ms)).map(|event| OutageNews::Probe { event })
         };
-        plan.commands.extend(news.map(|news| outage_command(state, (name, node), news, now_ms)));
+        plan.commands.extend(news.map(|news| outage_command(state, name, node, news, now_ms)));
     }
     plan
 }

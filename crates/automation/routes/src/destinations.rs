@@ -207,7 +207,7 @@ mod tests {
     #[test]
     fn the_dry_run_names_the_file_at_each_destination() {
         let (state, owner) = (with_accounts(1), account(0));
-        let mut plan = Plan::new(&state, &owner, example("out/pay.xml").map(|one| one.file), (1, 0));
+        let mut plan = Plan::new(&state, &owner, example("out/pay.xml").map(|one| one.file), 1, 0);
         let forecast = plan.advance(&send("site=a sites=b accounts=host folders=b=in/{stem} name={counter:2}.xml"));
         assert_eq!(
             forecast.does,

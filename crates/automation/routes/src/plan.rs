@@ -118,12 +118,7 @@ impl<'a> Plan<'a> {
     /// The transfer of a hypothetical file. Real transfer ids start at 1.
     pub const MADE_UP: TransferId = TransferId(0);
 
-    pub fn new(
-        state: &'a State,
-        account: &'a AccountName,
-        file: Option<FileSubject>,
-        (event, at_ms): (u64, u64),
-    ) -> Self {
+    pub fn new(state: &'a State, account: &'a AccountName, file: Option<FileSubject>, event: u64, at_ms: u64) -> Self {
         let files: Vec<_> = file.into_iter().map(|file| WorkFile { account: account.clone(), file }).collect();
         Self {
             state,

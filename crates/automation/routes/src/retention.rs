@@ -48,7 +48,7 @@ pub fn deletions(state: &State, account: &AccountName, steps: &[Step], now_ms: u
     if changes.iter().all(|step| step.effects().deletes == Deletes::Nothing) {
         return None;
     }
-    let mut plan = Plan::new(state, account, None, (0, now_ms)).of_route(steps);
+    let mut plan = Plan::new(state, account, None, 0, now_ms).of_route(steps);
     // The run's files, by the paths they have now (a planned move does not update them). `None` while the run works on its own results.
     let (mut taken, mut deleted, mut later) = (None::<Vec<_>>, None::<BTreeSet<_>>, 0);
     for step in &changes {

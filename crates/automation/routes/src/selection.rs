@@ -56,8 +56,10 @@ impl<'a> Collector<'a> {
     /// delete their files.
     fn walk(
         &mut self,
-        (state, account): (&'a State, &'a AccountName),
-        (top, recursive): (&str, bool),
+        state: &'a State,
+        account: &'a AccountName,
+        top: &str,
+        recursive: bool,
         reserved: &BTreeSet<(FilePath, BlobId)>,
         mut is_wanted: impl FnMut(&str, &FileRecord) -> bool,
     ) {
@@ -144,7 +146,8 @@ fn passes_unscanned(steps: &[Step]) -> bool {
 pub fn selected(
     state: &State,
     account: &AccountName,
-    (step, steps): (&SelectStep, &[Step]),
+    step: &SelectStep,
+    steps: &[Step],
     values: &Placeholders<'_>,
     now_ms: u64,
 ) -> Result<Selection, NamingError> {
@@ -174,7 +177,7 @@ pub fn selected(
     let mut imported = 0_u64;
     let mut withheld = 0_u64;
     let mut collector = Collector::default();
-    collector.walk((state, account), (&folder, step.recursive), &runs::reserved_files(state, account), |name, row| {
+    collector.walk(state, account, &folder, step.recursive, &runs::reserved_files(state, account), |name, row| {
         let sent_as = || files::name_before_numbering(state, row.transfer, name);
         let matches = (matches_any(&names, name) || sent_as().is_some_and(|sent| matches_any(&names, &sent)))
             && (!temporary.contain(name) || takes_temporary(name))
@@ -245,7 +248,7 @@ pub fn awaited(
     }
     let (mut collector, temporary) = (Collector::default(), files::temporary_names(state));
     for (folder, patterns) in &folders {
-        collector.walk((state, account), (folder, false), &BTreeSet::new(), |name, row| {
+        collector.walk(state, account, folder, false, &BTreeSet::new(), |name, row| {
             let mut is_wanted = false;
             // A file whose path is too long cannot be processed, so it satisfies no pattern.
             let is_usable = folder.len() + name.len() < FilePath::MAX_LENGTH;

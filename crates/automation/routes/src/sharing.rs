@@ -49,7 +49,7 @@ pub fn takes_all_files_of(first: &[Step], second: &[Step]) -> bool {
 }
 
 /// A warning if an account's own route or schedule keeps the account from ever using a shared one. Each is given by its kind and steps.
-pub fn hiding_warning(own: (&KindPattern, &[Step]), (kind, steps): (&KindPattern, &[Step])) -> Option<String> {
+pub fn hiding_warning(own: (&KindPattern, &[Step]), kind: &KindPattern, steps: &[Step]) -> Option<String> {
     let effect = match kind.schedule_name() {
         Some(_) if own.0 == kind => "this schedule replaces",
         None if own.0.is_of_files() && takes_all_files_of(own.1, steps) => {
@@ -150,7 +150,7 @@ mod tests {
             ("file.scheduled.other", "select", "file.scheduled.pay", false),
         ] {
             let [own, shared] = [own, shared].map(|kind| KindPattern::parse(kind).unwrap());
-            let warning = hiding_warning((&own, &steps(lines)), (&shared, &steps("when folder=out")));
+            let warning = hiding_warning((&own, &steps(lines)), &shared, &steps("when folder=out"));
             assert_eq!(warning.is_some(), hides, "{own} before {shared}");
         }
     }

@@ -18,7 +18,7 @@ impl Steps {
             )));
         }
         match target.filter(|target| {
-            configuration::is_later_account(&state, target, (Some(owner), &event.route), event.created_ms)
+            configuration::is_later_account(&state, target, Some(owner), &event.route, event.created_ms)
         }) {
             Some(target) => Err(StepFailure::permanent(format!(
                 "the step means a removed account {target}, not the new one of that name: if it is the same partner, save the route again, \

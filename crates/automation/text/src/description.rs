@@ -135,7 +135,7 @@ impl Description {
     }
 
     /// For formats whose binary segments begin with their length.
-    fn with_segment(format: &'static str, (terminator, name, separator): (char, &str, char)) -> Self {
+    fn with_segment(format: &'static str, terminator: char, name: &str, separator: char) -> Self {
         let marks = [terminator, '\n'].map(|before| format!("{before}{name}{separator}")).into();
         let seal = Seal { doubt: TextDoubt::Lengths { format }, broken_by: Change::AnyByte, marks };
         Self { format, seal: Some(seal), ..Self::default() }
@@ -160,7 +160,7 @@ fn edifact(text: &str) -> Option<Description> {
         'W' | 'Y' => "UTF-8",
         _ => "another set",
     };
-    let description = Description::with_segment("EDIFACT", (terminator, "UNO", separator));
+    let description = Description::with_segment("EDIFACT", terminator, "UNO", separator);
     Some(Description { label: Some(label.to_owned()), ..description })
 }
 
@@ -174,7 +174,7 @@ fn x12(text: &str) -> Option<Description> {
     if header.contains(OTHER) {
         return Some(Description::with_lengths("X12", Change::Widths));
     }
-    Some(Description::with_segment("X12", (terminator, "BIN", separator)))
+    Some(Description::with_segment("X12", terminator, "BIN", separator))
 }
 
 /// The character set is in the field MSH-18.

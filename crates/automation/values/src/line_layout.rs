@@ -69,7 +69,7 @@ impl LineCheck<'_> {
 
     fn would_count(&self, text: &str) -> bool {
         let row = Row { bytes: text.as_bytes().to_vec(), ..Row::empty() };
-        self.source.takes(self.rows, &row, (false, false), self.wanted) == Ok(true)
+        self.source.takes(self.rows, &row, false, false, self.wanted) == Ok(true)
             && (self.source.span().is_none() || self.source.has_amount(self.rows, &row, self.wanted))
     }
 

@@ -167,7 +167,8 @@ impl RowSource {
         &self,
         rows: &dyn Rows,
         row: &Row,
-        (is_first, is_last): (bool, bool),
+        is_first: bool,
+        is_last: bool,
         wanted: &Wanted,
     ) -> Result<bool, ReadProblem> {
         let mut is_unclear = false;
@@ -261,7 +262,7 @@ pub(crate) fn read(
         let mut is_settled = true;
         for (((wanted, source), tally), search) in wanted.iter().zip(sources).zip(&mut tallies).zip(&mut searches) {
             let failed = |problem| ReadError::Value { name: wanted.name.clone(), position: row.position, problem };
-            let is_taken = source.takes(rows, &row, (is_first, !has_row), wanted).map_err(failed)?;
+            let is_taken = source.takes(rows, &row, is_first, !has_row, wanted).map_err(failed)?;
             let is_checked = wanted.is_total() && !wanted.takes_all_rows;
             if let Some(lengths) = record_lengths.as_deref().filter(|_| is_checked) {
                 let check = LineCheck { rows: &*rows, row: &row, wanted, source, has_usual_length };

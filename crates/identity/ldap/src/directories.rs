@@ -153,7 +153,7 @@ impl Directories {
         known: Option<&DirectoryPerson>,
         password: &str,
     ) -> DirectoryVerdict {
-        self.check(Side::Partners, (name, typed), known, password).await
+        self.check(Side::Partners, name, typed, known, password).await
     }
 
     /// Checks an administrator's password against the directories.
@@ -164,13 +164,14 @@ impl Directories {
         known: Option<&DirectoryPerson>,
         password: &str,
     ) -> DirectoryVerdict {
-        self.check(Side::Administrators, (name, typed), known, password).await
+        self.check(Side::Administrators, name, typed, known, password).await
     }
 
     async fn check(
         &self,
         side: Side,
-        (name, typed): (&AccountName, &str),
+        name: &AccountName,
+        typed: &str,
         known: Option<&DirectoryPerson>,
         password: &str,
     ) -> DirectoryVerdict {
@@ -200,7 +201,7 @@ impl Directories {
         let _turn = self.turns[turn].lock().await;
         let mut unavailable = None;
         for (directory_name, directory) in directories {
-            let asked = self.ask(&directory, (name, typed), known, password).await;
+            let asked = self.ask(&directory, name, typed, known, password).await;
             self.health.note(&directory_name, &asked);
             match asked {
                 Ok(SearchOutcome::Nobody) => {}
@@ -226,7 +227,8 @@ impl Directories {
     async fn ask(
         &self,
         directory: &Directory,
-        (name, typed): (&AccountName, &str),
+        name: &AccountName,
+        typed: &str,
         known: Option<&DirectoryPerson>,
         password: &str,
     ) -> Result<SearchOutcome, DirectoryError> {

@@ -62,7 +62,7 @@ pub(crate) fn download(state: &State, row: &Activity, reader: &Reader) -> Delive
     let visible = reader
         .sees_account(state, &row.account, row.at_ms)
         .then_some(row)
-        .filter(|row| reader.sees_place(state, &row.path, (row.login(), row.at_ms)))
+        .filter(|row| reader.sees_place(state, &row.path, row.login(), row.at_ms))
         .filter(|row| reader.is_staff() || !row.is_through_staff_link());
     Delivery {
         kind: "download",

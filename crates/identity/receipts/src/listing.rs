@@ -122,7 +122,7 @@ impl Listing {
             }
             let (exchanges, of_as2) = exchanges_of(records, row, reader);
             page.is_incomplete |= !of_as2.gaps.is_empty();
-            page.add(ListedReceipt::of_transfer(state, (row, &whole), exchanges, reader))
+            page.add(ListedReceipt::of_transfer(state, row, &whole, exchanges, reader))
         });
         page.ended(records, Stream::Transfers, &search, &coverage)
     }
@@ -189,7 +189,8 @@ impl Listing {
 impl ListedReceipt {
     fn of_transfer(
         state: &State,
-        (row, whole): (&Transfer, &Transfer),
+        row: &Transfer,
+        whole: &Transfer,
         exchanges: Vec<As2Exchange>,
         reader: &Reader,
     ) -> Self {

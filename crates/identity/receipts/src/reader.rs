@@ -78,7 +78,7 @@ impl Reader {
     pub(crate) fn sees_transfer(&self, state: &State, row: &Transfer) -> bool {
         self.sees_account(state, &row.account, row.stored_ms)
             && !row.is_run()
-            && self.sees_place(state, row.path.as_str(), (row.login(), row.stored_ms))
+            && self.sees_place(state, row.path.as_str(), row.login(), row.stored_ms)
             // A partner has a receipt for each received file, and did not send this one.
             && (self.is_staff() || row.published_from().is_none())
             && ((row.protocol != Protocol::Fetch && !row.is_for_partner()) || self.sees_contents(state, row))
@@ -125,7 +125,7 @@ impl Reader {
         };
         is_transfer
             && self.sees_account(state, &row.account, row.at_ms)
-            && self.sees_place(state, &row.path, (row.login(), row.at_ms))
+            && self.sees_place(state, &row.path, row.login(), row.at_ms)
     }
 
     fn sees_contents(&self, state: &State, row: &Transfer) -> bool {
@@ -138,7 +138,7 @@ impl Reader {
     }
 
     /// A login with rights of its own learns what it has done itself, and what has happened to files that it may list or read.
-    pub(crate) fn sees_place(&self, state: &State, path: &str, (by, at_ms): (Option<&AccountName>, u64)) -> bool {
+    pub(crate) fn sees_place(&self, state: &State, path: &str, by: Option<&AccountName>, at_ms: u64) -> bool {
         let Self::Partner(own) = self else { return true };
         state.login(own).is_some_and(|login| {
             let is_own = by == Some(own) && has_existed(state, login.row, at_ms);

@@ -15,7 +15,8 @@ const READ_MAX: usize = 2000;
 fn recent(
     records: Records<'_>,
     account: &AccountName,
-    (kind, has_failed): (ActivityKind, bool),
+    kind: ActivityKind,
+    has_failed: bool,
     since_ms: u64,
 ) -> Vec<Activity> {
     let of_result = if has_failed { Hint::Failed } else { Hint::Any };
@@ -38,7 +39,7 @@ fn recent(
 /// Refused and interrupted uploads, newest first.
 pub fn refused_uploads(records: Records<'_>, login: &AccountName, since_ms: u64) -> Vec<Activity> {
     let (state, reader) = (records.state, Reader::Partner(login.clone()));
-    let mut rows = recent(records, state.partners.account_of(login), (ActivityKind::Upload, true), since_ms);
+    let mut rows = recent(records, state.partners.account_of(login), ActivityKind::Upload, true, since_ms);
     rows.retain(|row| row.protocol != Protocol::Link && reader.sees_activity(state, row));
     rows
 }
@@ -58,7 +59,7 @@ pub fn refused_logins<'a>(records: Records<'a>, login: &AccountName, since_ms: u
     let refusals = state.tracking.refusals_of(&own.account.name).take(READ_MAX);
     let mut rows: Vec<_> = refusals.filter(|row| row.at_ms >= since_ms && is_visible(row)).collect();
     let Some(oldest) = rows.last() else { return rows };
-    let logins = recent(records, &own.account.name, (ActivityKind::Login, false), oldest.at_ms);
+    let logins = recent(records, &own.account.name, ActivityKind::Login, false, oldest.at_ms);
     let is_overcome = |row: &Activity| {
         let is_same_client = |other: &Activity| {
             (other.protocol, other.login(), &other.remote) == (row.protocol, row.login(), &row.remote)

@@ -177,7 +177,8 @@ impl SentFile {
     pub fn newest(
         records: Records<'_>,
         login: &AccountName,
-        (folder, most): (&str, usize),
+        folder: &str,
+        most: usize,
         is_wanted: impl Fn(&Self) -> bool,
     ) -> (Vec<Self>, bool) {
         let (reader, mut files, mut read) = (Reader::Partner(login.clone()), Vec::new(), 0);

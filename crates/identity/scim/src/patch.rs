@@ -124,7 +124,7 @@ fn change(
     let Some((step, rest)) = path.split_first() else { return Ok(()) };
     let (name, shape) = step.attribute;
     let Shape::List(known) = shape else {
-        return change_within(&mut parent[name], (name, shape), rest, (verb, value), ignored);
+        return change_within(&mut parent[name], (name, shape), rest, verb, value, ignored);
     };
     let mut items = entries(parent[name].take());
     if step.filter.is_empty() && rest.is_empty() {
@@ -142,7 +142,7 @@ fn change(
             return Err(ScimError::value(format!("the changes of {name} have more than {ATTRIBUTES_BYTES_MAX} bytes")));
         }
         for item in items.iter_mut().filter(|item| matches(&step.filter, item)) {
-            change_within(item, (name, Shape::Object(known)), rest, (verb, value), ignored)?;
+            change_within(item, (name, Shape::Object(known)), rest, verb, value, ignored)?;
         }
         items.retain(|item| !item.is_null());
     }
@@ -154,7 +154,8 @@ fn change_within(
     target: &mut Value,
     attribute: (&'static str, Shape),
     rest: &[PathStep],
-    (verb, value): (PatchVerb, &Value),
+    verb: PatchVerb,
+    value: &Value,
     ignored: &mut Vec<String>,
 ) -> Result<(), ScimError> {
     match (attribute.1, value) {

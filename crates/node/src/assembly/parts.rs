@@ -138,7 +138,8 @@ impl Parts {
             measured: Measured::new(
                 watch.metrics,
                 Arc::clone(&partner_ports),
-                (core.consensus.clone(), core.mesh.clone()),
+                core.consensus.clone(),
+                core.mesh.clone(),
                 telemetry,
                 integrations,
             ),

@@ -52,7 +52,8 @@ impl Measured {
     pub(crate) fn new(
         work: WorkMetrics,
         partner_ports: Arc<PartnerPorts>,
-        (consensus, mesh): (Consensus, Mesh),
+        consensus: Consensus,
+        mesh: Mesh,
         telemetry: &Telemetry,
         integrations: IntegrationMetrics,
     ) -> Self {

@@ -201,7 +201,7 @@ impl Recorder {
     }
 
     /// Records a completed namespace change.
-    pub fn changed(self: &Arc<Self>, caller: &Caller, kind: ActivityKind, (path, target): (&str, Option<&str>)) {
+    pub fn changed(self: &Arc<Self>, caller: &Caller, kind: ActivityKind, path: &str, target: Option<&str>) {
         let target = target.map(str::to_owned);
         self.note(Activity { target, ..action(kind, caller, path) });
     }

@@ -85,7 +85,8 @@ impl Partners {
     /// Starts a check. If this account and address have too many failed logins, refuses the check and records the refusal.
     pub(crate) async fn begin_check<'a>(
         &'a self,
-        (name, account): (&'a str, Option<&AccountName>),
+        name: &'a str,
+        account: Option<&AccountName>,
         client: Client,
         reason: &'static str,
     ) -> Result<CredentialCheck<'a>, Problem> {
@@ -179,7 +180,7 @@ pub async fn check_password_of_any_age(
 ) -> Result<(AccountName, Arc<State>), Problem> {
     let account = partners.known_name(&credentials.name);
     let name = account.as_ref().map_or(credentials.name.as_str(), AccountName::as_str);
-    let mut check = partners.begin_check((name, account.as_ref()), client, WRONG_PASSWORD).await?;
+    let mut check = partners.begin_check(name, account.as_ref(), client, WRONG_PASSWORD).await?;
     let found = find(partners, credentials, account.as_ref(), &mut check).await;
     found.inspect_err(|problem| check.refuse(problem))
 }
@@ -203,7 +204,7 @@ async fn find(
         (check.attempt.is_wrong, check.reason) = (true, reason);
         return Err(refused());
     }
-    let matching = matching(partners, credentials, (account, check.client), &mut check.attempt).await?;
+    let matching = matching(partners, credentials, account, check.client, &mut check.attempt).await?;
     let (account, state) = account.zip(matching).ok_or_else(refused)?;
     Ok((account.clone(), renew_hash(partners, credentials, account, state).await))
 }
@@ -295,7 +296,8 @@ async fn renew_hash(
 async fn matching(
     partners: &Partners,
     credentials: &BasicCredentials,
-    (account, client): (Option<&AccountName>, Client),
+    account: Option<&AccountName>,
+    client: Client,
     attempt: &mut LoginAttempt<'_>,
 ) -> Result<Option<Arc<State>>, Problem> {
     let state = partners.state();

@@ -140,7 +140,7 @@ pub(crate) async fn learn(
         let mut trials = state.migration.trials_of(name).into_iter().flat_map(|row| &row.trials);
         if !trials.any(|trial| trial.tag == tag && trial.is_pending(now_ms())) {
             if let Err(fault) = old_servers.check(site).await {
-                note_obstacle(&*partners.log, &state, (name, tag, limit), fault.to_string()).await;
+                note_obstacle(&*partners.log, &state, name, tag, limit, fault.to_string()).await;
                 return Err(unavailable(fault));
             }
             let hash = match partners.passwords.hash_existing(password).await {
@@ -175,7 +175,9 @@ pub(crate) async fn learn(
 async fn note_obstacle(
     log: &dyn ReplicatedLog,
     state: &State,
-    (login, tag, limit): (&AccountName, u32, u32),
+    login: &AccountName,
+    tag: u32,
+    limit: u32,
     reason: String,
 ) {
     let noted = state.migration.trials_of(login).and_then(|row| row.problem.as_deref());

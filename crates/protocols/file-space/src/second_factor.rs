@@ -35,10 +35,10 @@ pub async fn check_code(
     code: &str,
 ) -> Result<bool, Problem> {
     let reason = "the one-time code is wrong or was used before";
-    let mut check = partners.begin_check((account.as_str(), Some(account)), client, reason).await?;
+    let mut check = partners.begin_check(account.as_str(), Some(account), client, reason).await?;
     let is_right = match factor {
         Some(factor) => {
-            spend_code(partners, (account, client), factor, code).await.inspect_err(|problem| check.refuse(problem))?
+            spend_code(partners, account, client, factor, code).await.inspect_err(|problem| check.refuse(problem))?
         }
         None => false,
     };
@@ -48,7 +48,8 @@ pub async fn check_code(
 
 async fn spend_code(
     partners: &Partners,
-    (login, client): (&AccountName, Client),
+    login: &AccountName,
+    client: Client,
     factor: &PartnerFactor,
     code: &str,
 ) -> Result<bool, Problem> {

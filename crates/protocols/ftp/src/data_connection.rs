@@ -63,7 +63,8 @@ impl Passive {
     pub(crate) async fn accept(
         self,
         shared: &Shared,
-        (client, is_secure): (IpAddr, bool),
+        client: IpAddr,
+        is_secure: bool,
         handshake: oneshot::Sender<()>,
     ) -> io::Result<DataConnection> {
         let mut handshake = is_secure.then_some(handshake);

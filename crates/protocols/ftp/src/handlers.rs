@@ -273,7 +273,7 @@ impl Session {
         let task = self.shared.port.tasks.spawn(async move {
             let missing = |error| Reply::new(425, format!("there is no data connection: {error}"));
             let data = tokio::select! {
-                data = passive.accept(&shared, (client, is_secure), in_progress) => data.map_err(missing),
+                data = passive.accept(&shared, client, is_secure, in_progress) => data.map_err(missing),
                 () = aborted.cancelled() => Err(broken("the transfer was aborted")),
             };
             transfer(data, aborted).await

@@ -120,7 +120,7 @@ async fn serve(shared: Arc<Shared>, stream: TcpStream, peer: SocketAddr, is_impl
         (None, Box::new(stream))
     };
     let local = flotilla_tcp::canonical(local);
-    if let Err(error) = Session::new(shared, stream, tls, (client, local), edge, login_slot).run().await {
+    if let Err(error) = Session::new(shared, stream, tls, client, local, edge, login_slot).run().await {
         tracing::debug!(%client, %error, "a connection ended with an error");
     }
 }

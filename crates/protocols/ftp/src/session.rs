@@ -95,7 +95,8 @@ impl Session {
         shared: Arc<Shared>,
         stream: Box<dyn Duplex>,
         tls: Option<String>,
-        (client, local): (SocketAddr, SocketAddr),
+        client: SocketAddr,
+        local: SocketAddr,
         edge: Option<Arc<dyn EdgeDataPorts>>,
         login_slot: PreLoginSlot,
     ) -> Self {

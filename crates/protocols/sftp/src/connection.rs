@@ -91,7 +91,8 @@ impl Connection {
         peer: SocketAddr,
         login_slot: PreLoginSlot,
         listed: Arc<ListedConnection>,
-        (profile, config): (Profile, Arc<Config>),
+        profile: Profile,
+        config: Arc<Config>,
     ) -> Self {
         let greeting: Arc<OnceLock<LoginClient>> = Arc::default();
         let client = Client { address: peer.ip(), protocol: Protocol::Sftp };

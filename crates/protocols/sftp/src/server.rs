@@ -192,7 +192,7 @@ pub(crate) async fn serve(shared: Arc<Shared>, stream: TcpStream, peer: SocketAd
     };
     let listed = Arc::new(ListedConnection::new(&shared.partners.counters, through_edge.is_some()));
     let connection =
-        Connection::new(Arc::clone(&shared), client, login_slot, Arc::clone(&listed), (profile, Arc::clone(&ssh)));
+        Connection::new(Arc::clone(&shared), client, login_slot, Arc::clone(&listed), profile, Arc::clone(&ssh));
     let stream = GreetingReader::new(stream, Arc::clone(&connection.greeting));
     let (logged_in, sessions) = (connection.logged_in.clone(), connection.sessions.clone());
     let deadline = sleep(LOGIN_TIMEOUT);

@@ -95,7 +95,8 @@ impl Minio {
             fs::write(dir.join("known_hosts"), format!("[127.0.0.1]:{sftp_port} {host_key}"))?;
             let client = Sftp::new(
                 dir,
-                ("127.0.0.1", &sftp_port.to_string()),
+                "127.0.0.1",
+                &sftp_port.to_string(),
                 USER,
                 format!("/{BUCKET}/"),
                 ClientSettings::Synced,

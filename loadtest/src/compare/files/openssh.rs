@@ -80,13 +80,7 @@ impl Sshd {
     pub(in crate::compare) fn client(&self, port: u16, manner: ClientSettings) -> Result<Sftp> {
         let host_key = fs::read_to_string(self.dir.join("host.pub"))?;
         fs::write(self.dir.join("known_hosts"), format!("[127.0.0.1]:{port} {host_key}"))?;
-        Sftp::new(
-            &self.dir,
-            ("127.0.0.1", &port.to_string()),
-            &self.user,
-            format!("{}/", self.files().display()),
-            manner,
-        )
+        Sftp::new(&self.dir, "127.0.0.1", &port.to_string(), &self.user, format!("{}/", self.files().display()), manner)
     }
 }
 

@@ -38,7 +38,8 @@ impl Sftp {
     /// Creates a client that keeps its files in `dir`, including the key `user` and `known_hosts`.
     pub(super) fn new(
         dir: &Path,
-        (host, port): (&str, &str),
+        host: &str,
+        port: &str,
         user: &str,
         folder: String,
         manner: ClientSettings,
@@ -128,7 +129,7 @@ impl Flotilla {
             let (host, port) = address.rsplit_once(':').context("no port")?;
             let lines = hosts.iter().map(|key| format!("[{host}]:{port} {key}\n"));
             fs::write(dir.join("known_hosts"), lines.collect::<String>())?;
-            nodes.push(Sftp::new(&dir, (host, port), PLAIN_ACCOUNT, String::new(), manner)?);
+            nodes.push(Sftp::new(&dir, host, port, PLAIN_ACCOUNT, String::new(), manner)?);
         }
         Ok(Self { nodes, process_ids: testbed.process_ids() })
     }

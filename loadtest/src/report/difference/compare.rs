@@ -42,8 +42,8 @@ pub(super) fn difference(before: &Run, after: &Run) -> Difference {
         before: side(before, after),
         after: side(after, before),
         warnings: warnings(before, after),
-        loads: loads.map(|(one, other)| load_figures((before, one), (after, other))).collect(),
-        nodes: nodes.map(|(one, other)| node_figures((before, one), (after, other))).collect(),
+        loads: loads.map(|(one, other)| load_figures(before, one, after, other)).collect(),
+        nodes: nodes.map(|(one, other)| node_figures(before, one, after, other)).collect(),
     }
 }
 
@@ -69,7 +69,7 @@ fn side(run: &Run, other: &Run) -> Side {
     }
 }
 
-fn load_figures((before_run, before): (&Run, &LoadRecord), (after_run, after): (&Run, &LoadRecord)) -> Subject {
+fn load_figures(before_run: &Run, before: &LoadRecord, after_run: &Run, after: &LoadRecord) -> Subject {
     let latency = |name, of: fn(&Latency) -> f64| {
         Figure::of(name, "ms", BetterDirection::Lower, before.latency.as_ref().map(of), after.latency.as_ref().map(of))
     };
@@ -95,7 +95,7 @@ fn load_figures((before_run, before): (&Run, &LoadRecord), (after_run, after): (
     Subject { name: after.name.clone(), figures }
 }
 
-fn node_figures((before_run, before): (&Run, &NodeRecord), (after_run, after): (&Run, &NodeRecord)) -> Subject {
+fn node_figures(before_run: &Run, before: &NodeRecord, after_run: &Run, after: &NodeRecord) -> Subject {
     let cpu = (before.mean_cpu_percent(before_run), after.mean_cpu_percent(after_run));
     let memory = (before.peak_resident_mib(), after.peak_resident_mib());
     let figures = vec![

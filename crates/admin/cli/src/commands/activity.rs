@@ -99,7 +99,7 @@ pub(super) async fn run(command: ActivityCommand, format: Format) -> Result<()> 
             let fetch = async |cursor: Option<u64>, size: usize| {
                 call(client.activity(&ActivityQuery { cursor, limit: Some(size), ..query.clone() }).await)
             };
-            list.show_records((&watch, format, &client), table_of, None, fetch).await
+            list.show_records(&watch, format, &client, table_of, None, fetch).await
         }
         ActivityCommand::Export { connection, search, after, out } => {
             let (client, query) = (connect(&connection)?, search.query(after));

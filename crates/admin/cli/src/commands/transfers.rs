@@ -128,7 +128,7 @@ pub(super) async fn run(command: TransfersCommand, format: Format) -> Result<()>
             let fetch = async |cursor: Option<u64>, size: usize| {
                 call(client.transfers(&TransferQuery { cursor, limit: Some(size), ..query.clone() }).await)
             };
-            list.show_records((&watch, format, &client), table_of, Some(transfer_export::IN_LISTS), fetch).await
+            list.show_records(&watch, format, &client, table_of, Some(transfer_export::IN_LISTS), fetch).await
         }
         TransfersCommand::Export { connection, search, after, out } => {
             transfer_export::run(&connect(&connection)?, search.query(after), out.as_deref(), format).await

@@ -21,7 +21,9 @@ impl ListArguments {
     /// Prints a search in the transfer log or the activity log, and names on standard error what it lacks.
     pub(crate) async fn show_records<T: Serialize>(
         &self,
-        (watch, format, client): (&WatchArguments, Format, &Client),
+        watch: &WatchArguments,
+        format: Format,
+        client: &Client,
         table_of: fn(&[T]) -> Table,
         export: Option<ExportColumns<T>>,
         fetch: impl AsyncFn(Option<u64>, usize) -> Result<RecordPage<T>>,

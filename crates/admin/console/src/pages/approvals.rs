@@ -128,7 +128,7 @@ async fn show(visitor: Visitor, id: web::Path<u64>, list: ListRequest) -> Answer
     let is_new = is_own && request.status == ApprovalStatus::Waiting && visitor.notice() == Some(FILED_NOTICE);
     let mut rehearsal = None;
     if let Some(guard) = visitor.read().ok().filter(|_| !changes.is_empty() && !request.needs_repeat) {
-        let report = approvals::rehearse_within(&visitor.admin, guard, request.id, (PERIOD_S, PAGE_PATIENCE)).await?;
+        let report = approvals::rehearse_within(&visitor.admin, guard, request.id, PERIOD_S, PAGE_PATIENCE).await?;
         rehearsal = Some(report).filter(|report| report.accounts > 0 || !report.not_judged.is_empty());
     }
     let state = visitor.admin.view().state;

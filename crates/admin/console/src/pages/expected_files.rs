@@ -101,7 +101,7 @@ async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<DeadlineFi
         USUAL_SORT.clone_into(&mut part.sort);
     }
     let query = DeadlinesQuery { state: filled(&filter.state), ..DeadlinesQuery::default() };
-    let found = deadlines::search(&visitor.admin, &visitor.read_of()?, (&query, &filter.text), &part)?;
+    let found = deadlines::search(&visitor.admin, &visitor.read_of()?, &query, &filter.text, &part)?;
     if list.is_table() {
         let names = [
             "account",

@@ -116,7 +116,7 @@ async fn change_members(Form { visitor, fields }: Form<Vec<(String, String)>>, n
     if names.is_empty() {
         return Err(ApiError::invalid("", "tick at least one partner").into());
     }
-    account_search::change_members(&visitor.admin, visitor.administer()?, &name, (names, join)).await?;
+    account_search::change_members(&visitor.admin, visitor.administer()?, &name, names, join).await?;
     Ok(see_other(&format!("{PATH}/{name}?done=group-saved")))
 }
 

@@ -68,7 +68,7 @@ fn between<'a>(text: &'a str, start: &str, end: &str) -> Option<&'a str> {
 }
 
 /// Submits the page's draft as a browser does, with these fields changed. Returns the status and the answer.
-async fn submit(console: &Console, (path, page): (&str, &str), changes: &[(&str, &str)]) -> (u16, String) {
+async fn submit(console: &Console, path: &str, page: &str, changes: &[(&str, &str)]) -> (u16, String) {
     let field = |rest: &str| {
         let (name, rest) = rest.split_once('"')?;
         let tag = rest.split('>').next()?;
@@ -100,31 +100,31 @@ async fn export(harness: &Harness) -> String {
 async fn only_edited_fields_change_and_a_stale_form_changes_nothing() {
     let (harness, root) = scene().await;
     let (page, before) = (root.read(ANN).await, export(&harness).await);
-    let (_, review) = submit(&root, (ANN, &page), &[("do", "review")]).await;
+    let (_, review) = submit(&root, ANN, &page, &[("do", "review")]).await;
     assert!(review.contains("Nothing changes."), "{review}");
 
     let wrong = [("site", "nowhere"), ("folder.0.by", "25:00"), ("do", "set")];
-    let (status, refused) = submit(&root, (ANN, &page), &wrong).await;
+    let (status, refused) = submit(&root, ANN, &page, &wrong).await;
     assert!(
         status == 400 && refused.contains("href=\"#field-site\"") && refused.contains("href=\"#field-folder.0.by\""),
         "{refused}"
     );
     let (status, refused) =
-        submit(&root, (ANN, &page), &[("key.text", "-----BEGIN PGP PRIVATE KEY BLOCK-----xyzzy"), ("do", "set")]).await;
+        submit(&root, ANN, &page, &[("key.text", "-----BEGIN PGP PRIVATE KEY BLOCK-----xyzzy"), ("do", "set")]).await;
     assert!(status == 400 && !refused.contains("xyzzy"), "{refused}");
     assert_eq!(export(&harness).await, before);
 
     let (_, review) =
-        submit(&root, (ANN, &page), &[("folder.0.by", "07:30"), ("folder.0.title", "Orders"), ("do", "review")]).await;
-    assert_eq!(submit(&root, (ANN, &review), &[("do", "set")]).await.0, 200);
+        submit(&root, ANN, &page, &[("folder.0.by", "07:30"), ("folder.0.title", "Orders"), ("do", "review")]).await;
+    assert_eq!(submit(&root, ANN, &review, &[("do", "set")]).await.0, 200);
     let after = export(&harness).await;
     assert_eq!(after.replace("07:30", "06:00").replace(", title = \"Orders\"", ""), before);
     assert_ne!(after, before);
 
-    let (status, stale) = submit(&root, (ANN, &page), &[("notes", "mine"), ("do", "set")]).await;
+    let (status, stale) = submit(&root, ANN, &page, &[("notes", "mine"), ("do", "set")]).await;
     assert!(status == 412 && stale.contains("mine"), "{stale}");
     assert_eq!(export(&harness).await, after);
-    assert_eq!(submit(&root, (ANN, &stale), &[("do", "set")]).await.0, 200);
+    assert_eq!(submit(&root, ANN, &stale, &[("do", "set")]).await.0, 200);
     assert_eq!(export(&harness).await.replace("notes = \"mine\"\n", ""), after);
     assert!(root.read("/console/accounts/ann/changes").await.contains("07:30"));
     harness.stop().await;
@@ -153,9 +153,9 @@ async fn a_copy_has_nothing_that_leads_to_the_original() {
     }
 
     let page = root.read("/console/new-partner?like=ann").await;
-    let (status, taken) = submit(&root, (NEW, &page), &[("name", "ERP@ann"), ("do", "set")]).await;
+    let (status, taken) = submit(&root, NEW, &page, &[("name", "ERP@ann"), ("do", "set")]).await;
     assert!(status == 409 && taken.contains("href=\"#field-name\""), "{taken}");
-    let (_, added) = submit(&root, (NEW, &page), &[("name", "cid"), ("do", "set")]).await;
+    let (_, added) = submit(&root, NEW, &page, &[("name", "cid"), ("do", "set")]).await;
     assert!(added.contains("Password of cid"), "{added}");
     assert_eq!(harness.local().account("cid").await.unwrap().sessions_max, Some(3));
     harness.stop().await;
@@ -177,10 +177,10 @@ async fn a_delegate_sets_up_members_of_its_group_and_sees_no_other_names() {
         assert!(!page.contains(name), "{name}: {page}");
     }
     assert_eq!([dora.open(ANN).await.status(), dora.open("/console/new-partner?like=ann").await.status()], [403, 403]);
-    assert_eq!(submit(&dora, (NEW, &page), &[("name", "cid"), ("group.0", "north"), ("do", "set")]).await.0, 403);
-    let (_, page) = submit(&dora, (NEW, &page), &[("name", "cid"), ("do", "add person")]).await;
+    assert_eq!(submit(&dora, NEW, &page, &[("name", "cid"), ("group.0", "north"), ("do", "set")]).await.0, 403);
+    let (_, page) = submit(&dora, NEW, &page, &[("name", "cid"), ("do", "add person")]).await;
     let (_, added) =
-        submit(&dora, (NEW, &page), &[("login.0.name", "pat@cid.example"), ("login.0.may", "collect"), ("do", "set")])
+        submit(&dora, NEW, &page, &[("login.0.name", "pat@cid.example"), ("login.0.may", "collect"), ("do", "set")])
             .await;
     assert!(added.contains("Password of pat@cid.example") && !added.contains("Password of cid"), "{added}");
     assert_eq!(harness.local().account("cid").await.unwrap().groups, ["south"]);
@@ -211,11 +211,11 @@ async fn a_company_name_becomes_the_display_name() {
     let (harness, root) = scene().await;
     let page = root.read(NEW).await;
     let typed = [("name", "Northwind <Ltd>"), ("contact", "it@northwind.example"), ("do", "set")];
-    let (_, review) = submit(&root, (NEW, &page), &typed).await;
+    let (_, review) = submit(&root, NEW, &page, &typed).await;
     assert!(review.contains("gets the account name northwind,"), "{review}");
     assert!(!export(&harness).await.contains("northwind"));
 
-    submit(&root, (NEW, &review), &[("do", "set")]).await;
+    submit(&root, NEW, &review, &[("do", "set")]).await;
     for path in ["/console/accounts?name=ltd", "/console/search?q=ltd", "/console/accounts/northwind/files"] {
         assert!(root.read(path).await.contains("Northwind &#60;Ltd&#62;"), "{path}");
     }

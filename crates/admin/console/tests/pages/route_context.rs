@@ -10,7 +10,7 @@ use crate::queue::{add_account, bury};
 use crate::route_editor::{EDITOR, press, put, start};
 use crate::scenes::stored;
 
-async fn expect(harness: &Harness, (account, group): (Option<&str>, Option<&str>), name: &str) {
+async fn expect(harness: &Harness, account: Option<&str>, group: Option<&str>, name: &str) {
     let owner = ExpectationOwnerQuery { account: account.map(str::to_owned), group: group.map(str::to_owned) };
     let settings = ExpectationSettings { by: Some("06:00".to_owned()), ..ExpectationSettings::default() };
     harness.local().put_expectation(&owner, name, &settings, None).await.unwrap();
@@ -25,15 +25,15 @@ async fn deadlines_of_ann(root: &Console) -> String {
 async fn when_names_the_deadlines_of_the_partner_and_of_its_groups() {
     let (harness, root) = start().await;
     add_account(&harness.log, "bob");
-    expect(&harness, (Some("bob"), None), "foreign").await;
+    expect(&harness, Some("bob"), None, "foreign").await;
     let text = deadlines_of_ann(&root).await;
     assert!(text.contains("No deadline is set") && text.contains("expectations/edit?account=ann\""), "{text}");
 
     harness.local().put_group("banks", &GroupChange::default(), None).await.unwrap();
     let joins = serde_json::from_value(json!({ "groups": ["banks"] })).unwrap();
     harness.local().put_account("ann", &joins, None).await.unwrap();
-    expect(&harness, (None, Some("banks")), "daily").await;
-    expect(&harness, (Some("ann"), None), "own").await;
+    expect(&harness, None, Some("banks"), "daily").await;
+    expect(&harness, Some("ann"), None, "own").await;
     let text = deadlines_of_ann(&root).await;
     assert!(text.contains(">daily</a> of the group banks") && text.contains(">own</a> of ann"), "{text}");
     assert!(text.contains("06:00") && !text.contains("foreign") && !text.contains("No deadline"), "{text}");

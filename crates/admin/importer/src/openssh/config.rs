@@ -133,7 +133,7 @@ fn included_paths(files: &dyn HostFiles, pattern: &str, place: &str) -> Result<V
 impl Config {
     pub(super) fn read(files: &dyn HostFiles, name: &str, text: &str) -> Result<Self, HostError> {
         let mut config = Self::default();
-        config.add_file(files, (name, text), None, 0)?;
+        config.add_file(files, name, text, None, 0)?;
         Ok(config)
     }
 
@@ -150,7 +150,8 @@ impl Config {
     fn add_file(
         &mut self,
         files: &dyn HostFiles,
-        (name, text): (&str, &str),
+        name: &str,
+        text: &str,
         inherited: Option<&[Criterion]>,
         depth: usize,
     ) -> Result<(), HostError> {
@@ -180,7 +181,7 @@ impl Config {
                 "include" => {
                     let directives = std::mem::take(&mut block.directives);
                     self.blocks.push(Block { criteria: block.criteria.clone(), directives });
-                    self.include(files, (&place, &words), block.criteria.as_deref(), depth + 1)?;
+                    self.include(files, &place, &words, block.criteria.as_deref(), depth + 1)?;
                     continue;
                 }
                 "subsystem" => format!("subsystem {}", words.remove(0)),
@@ -197,7 +198,8 @@ impl Config {
     fn include(
         &mut self,
         files: &dyn HostFiles,
-        (place, patterns): (&str, &[String]),
+        place: &str,
+        patterns: &[String],
         inherited: Option<&[Criterion]>,
         depth: usize,
     ) -> Result<(), HostError> {
@@ -218,7 +220,7 @@ impl Config {
                 match host::read_required(files, &path) {
                     Ok(text) => {
                         self.included.push(path.clone());
-                        self.add_file(files, (&path, &text), inherited, depth)?;
+                        self.add_file(files, &path, &text, inherited, depth)?;
                     }
                     Err(obstacle) => self.doubts.push(format!("Include at {place}: {obstacle}")),
                 }

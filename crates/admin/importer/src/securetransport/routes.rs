@@ -168,7 +168,8 @@ pub(super) fn by_extension<'a>(
 /// Adds the simple routes of a template or of a composite route. Each obstacle goes to the finding.
 fn read_package<'a>(
     answers: &'a Answers,
-    (package, statuses): (&'a Value, &[Value]),
+    package: &'a Value,
+    statuses: &[Value],
     routes: &mut Vec<Option<SimpleRoute<'a>>>,
     finding: &mut Finding,
 ) -> Result<(), Obstacle> {
@@ -207,7 +208,7 @@ pub(super) fn simple_routes<'a>(
             return undecided(format!("the answers lack the template of the route {}", text_of(composite, "name")));
         };
         for package in [template, composite] {
-            let read = read_package(answers, (package, list_of(composite, "stepStatuses")), &mut routes, finding);
+            let read = read_package(answers, package, list_of(composite, "stepStatuses"), &mut routes, finding);
             read.map_err(|obstacle| obstacle.within(&format!("route {}", text_of(package, "name"))))?;
         }
     }

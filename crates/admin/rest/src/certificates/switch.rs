@@ -38,7 +38,7 @@ pub(crate) fn check_switch(state: &State, changes: &[ParameterChange], now_ms: u
         let of_node = TlsPort::ALL.into_iter().find_map(|port| {
             let alias = alias_by(state, *node, port, |name| after(state, changes, *node, name));
             let former = alias_of(state, *node, port);
-            if alias == former { None } else { fault(&verdicts, state, (*node, member), port, &former, &alias) }
+            if alias == former { None } else { fault(&verdicts, state, *node, member, port, &former, &alias) }
         });
         faults.extend(
             of_node.map(|fault| Fault { text: format!("node {node} ({}) {}", member.name, fault.text), ..fault }),
@@ -53,7 +53,8 @@ pub(crate) fn check_switch(state: &State, changes: &[ParameterChange], now_ms: u
 fn fault(
     verdicts: &Verdicts<'_>,
     state: &State,
-    (node, member): (NodeId, &Member),
+    node: NodeId,
+    member: &Member,
     port: TlsPort,
     former: &str,
     alias: &str,

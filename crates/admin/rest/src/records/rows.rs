@@ -91,7 +91,9 @@ impl<T> CountedRows<T> {
     /// `key` gives the value of a row in a column.
     pub(crate) fn found(
         self,
-        (records, search, coverage): (Records<'_>, &RecordSearch<'_>, &Coverage),
+        records: Records<'_>,
+        search: &RecordSearch<'_>,
+        coverage: &Coverage,
         key: impl for<'a> Fn(&'a T, &str) -> SortKey<'a>,
     ) -> FoundRecords<T> {
         let last = self.last.filter(|_| self.has_more);

@@ -39,7 +39,8 @@ impl Admin {
     pub(crate) async fn rehearse(
         &self,
         caller: &Caller,
-        (before, after): (Arc<State>, State),
+        before: Arc<State>,
+        after: State,
         period_s: u64,
         patience: Duration,
     ) -> Result<RehearsalReport, ApiError> {
@@ -65,10 +66,11 @@ impl Findings {
         &mut self,
         account: &AccountName,
         login: Option<&AccountName>,
-        (kind, effect): Difference,
+        difference: Difference,
         at_ms: u64,
         example: impl FnOnce() -> String,
     ) {
+        let (kind, effect) = difference;
         let (count, last_ms, last) = self.0.entry((kind, account.clone(), login.cloned(), effect)).or_default();
         if *count == 0 || at_ms > *last_ms {
             (*last_ms, *last) = (at_ms, example());
@@ -118,7 +120,7 @@ pub fn rehearse(records: Records<'_>, after: &State, since_ms: u64, patience: Du
     let is_meant = |name: &AccountName, at_ms: u64| {
         accounts.contains(name) && before.partners.accounts().get(name).is_some_and(|row| row.has_published(at_ms))
     };
-    let mut gaps = replay(records, (Stream::Activity, query.clone()), started + patience / 2, |query, reached_ms| {
+    let mut gaps = replay(records, Stream::Activity, query.clone(), started + patience / 2, |query, reached_ms| {
         records.history.activity(before, query, |_, row| {
             *reached_ms = Some(row.at_ms);
             if row.failure.is_some() || !row.kind.is_of_account() || !is_meant(&row.account, row.at_ms) {
@@ -136,7 +138,7 @@ pub fn rehearse(records: Records<'_>, after: &State, since_ms: u64, patience: Du
             ControlFlow::Continue(())
         })
     });
-    gaps.extend(replay(records, (Stream::Transfers, query), started + patience, |query, reached_ms| {
+    gaps.extend(replay(records, Stream::Transfers, query, started + patience, |query, reached_ms| {
         records.history.transfers(before, query, |row| {
             *reached_ms = Some(row.stored_ms);
             if is_meant(&row.account, row.stored_ms) && files::is_arrival(before, row) {
@@ -161,7 +163,8 @@ pub fn rehearse(records: Records<'_>, after: &State, since_ms: u64, patience: Du
 /// Repeats a search, which ends by itself after a few seconds, until it is complete. `search` notes the time of each record.
 fn replay(
     records: Records<'_>,
-    (stream, query): (Stream, Query),
+    stream: Stream,
+    query: Query,
     deadline: Instant,
     mut search: impl FnMut(&Query, &mut Option<u64>) -> Coverage,
 ) -> Vec<RecordGap> {

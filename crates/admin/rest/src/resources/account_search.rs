@@ -94,7 +94,8 @@ pub async fn change_members(
     admin: &Admin,
     Administer(caller): Administer,
     group: &str,
-    (names, join): (Vec<String>, bool),
+    names: Vec<String>,
+    join: bool,
 ) -> Result<(), ApiError> {
     let (group, state): (GroupName, _) = (name_at("group", group)?, admin.fresh_view().await?.state);
     let planning = web::block(move || {

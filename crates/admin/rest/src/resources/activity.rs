@@ -71,7 +71,7 @@ pub async fn search(
         let coverage = wanted.find(records, &search, |id, row| {
             rows.add(id, row.at_ms, || wanted.scope.shown(records.state, describe(id, row)))
         });
-        rows.found((records, &search, &coverage), |row, column| match column {
+        rows.found(records, &search, &coverage, |row, column| match column {
             "account" => SortKey::Text(&row.account),
             "kind" => SortKey::Text(&row.kind),
             "name" => SortKey::Text(&row.path),

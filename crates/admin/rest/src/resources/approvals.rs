@@ -183,21 +183,22 @@ async fn rehearse(
     query: web::Query<RehearsalQuery>,
 ) -> Result<web::Json<RehearsalReport>, ApiError> {
     let period_s = query.period_s.unwrap_or(rehearsal::PERIOD_S);
-    rehearse_within(&admin, guard, *id, (period_s, rehearsal::PATIENCE)).await.map(web::Json)
+    rehearse_within(&admin, guard, *id, period_s, rehearsal::PATIENCE).await.map(web::Json)
 }
 
 pub async fn rehearse_within(
     admin: &Admin,
     Read(caller): Read,
     id: u64,
-    (period_s, patience): (u64, std::time::Duration),
+    period_s: u64,
+    patience: std::time::Duration,
 ) -> Result<RehearsalReport, ApiError> {
     let state = admin.latest_view().await.state;
     find(&state, &caller, id)?;
     let before = std::sync::Arc::clone(&state);
     let after = web::block(move || approvals::state_after_request(&before, id)).await;
     admin
-        .rehearse(&caller, (state, after.map_err(|error| ApiError::internal(error.to_string()))??), period_s, patience)
+        .rehearse(&caller, state, after.map_err(|error| ApiError::internal(error.to_string()))??, period_s, patience)
         .await
 }
 

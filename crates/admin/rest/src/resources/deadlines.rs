@@ -122,7 +122,8 @@ pub async fn list(
 pub fn search(
     admin: &Admin,
     ReadOf(scope): &ReadOf,
-    (query, text): (&DeadlinesQuery, &str),
+    query: &DeadlinesQuery,
+    text: &str,
     part: &Part,
 ) -> Result<Found<DeadlineView>, ApiError> {
     check_state_name(query)?;

@@ -32,7 +32,7 @@ pub async fn dry_run(
         }
         None => None,
     };
-    let subject = Subject::find(&state, &account, (&request, row.as_ref()), &admin.parts().data_keys)?;
+    let subject = Subject::find(&state, &account, &request, row.as_ref(), &admin.parts().data_keys)?;
     match (request.event, request.transfer) {
         (Some(event), _) => admin.record_read(&caller, PartnerData::Event, Some(event.0), &account).await,
         (_, Some(transfer)) => admin.record_read(&caller, PartnerData::Transfer, Some(transfer.0), &account).await,
@@ -64,8 +64,7 @@ pub async fn dry_run(
 }
 
 fn rehearse_all(state: &State, account: &AccountName, subject: &Subject, steps: &[Step]) -> Vec<DryStep> {
-    let mut plan =
-        Plan::new(state, account, subject.file.clone(), (subject.event, subject.received_ms)).of_route(steps);
+    let mut plan = Plan::new(state, account, subject.file.clone(), subject.event, subject.received_ms).of_route(steps);
     plan.data = subject.data.as_deref();
     let mut of_folders =
         flotilla_routes::check_folders_for_partner(state, account, steps).err().map(|error| error.message);
@@ -107,7 +106,8 @@ impl Subject {
     fn find(
         state: &State,
         account: &AccountName,
-        (request, row): (&DryRunRequest, Option<&flotilla_model::Transfer>),
+        request: &DryRunRequest,
+        row: Option<&flotilla_model::Transfer>,
         keys: &EventDataKeys,
     ) -> Result<Self, ApiError> {
         match (request.transfer, request.event, &request.path, &request.schedule) {

@@ -36,7 +36,7 @@ async fn take_over(
     // The takeover writes the settings in this release's form, and the approval must be for the same values.
     let settings = serde_json::from_str::<EdgeSettings>(&row.settings).and_then(|read| serde_json::to_string(&read));
     let settings = settings.map_err(|error| ApiError::internal(error.to_string()))?;
-    require_approval(&admin, &caller, &state, (&name, Integration { settings, ..row.clone() }), None).await?;
+    require_approval(&admin, &caller, &state, &name, Integration { settings, ..row.clone() }, None).await?;
     let command = edges.take_over(&name).await.map_err(|error| match error {
         EdgeError::Unknown => unknown(),
         EdgeError::Unreachable { .. } => ApiError::new(Code::WrongState, error.to_string())
@@ -71,16 +71,17 @@ pub(super) async fn pair(
     admin: &Admin,
     caller: &Caller,
     state: &State,
-    (name, row): (&IntegrationName, Integration),
+    name: &IntegrationName,
+    row: Integration,
     code: &Password,
     mut expected_version: Option<u64>,
 ) -> Result<Integration, ApiError> {
     let (address, code) = (address_in(&row.urls)?, read_code(code)?);
-    require_approval(admin, caller, state, (name, row.clone()), expected_version).await?;
+    require_approval(admin, caller, state, name, row.clone(), expected_version).await?;
     let edges = admin.parts().edges.as_ref().ok_or_else(|| ApiError::internal("this node has no Edges"))?;
     let key = edges.pair(&address, &code).await.map_err(|error| ApiError::new(Code::WrongState, error.to_string()))?;
     let new = NewSecrets { unnamed: Some(Password::new(&key)), ..NewSecrets::default() };
-    let secret = integration_changes::sealed_secret(admin, state, (name, &row), new, &mut expected_version).await?;
+    let secret = integration_changes::sealed_secret(admin, state, name, &row, new, &mut expected_version).await?;
     Ok(Integration { secret, ..row })
 }
 
@@ -89,7 +90,8 @@ async fn require_approval(
     admin: &Admin,
     caller: &Caller,
     state: &State,
-    (name, row): (&IntegrationName, Integration),
+    name: &IntegrationName,
+    row: Integration,
     expected_version: Option<u64>,
 ) -> Result<(), ApiError> {
     let with_keys = |keys: &[u8]| {

@@ -264,11 +264,12 @@ type ChangeOutcome = (Committed, u64, Vec<(EventId, ApiError)>);
 
 async fn change(
     admin: &Admin,
-    (caller, scope): ScopedCaller<'_>,
+    scoped_caller: ScopedCaller<'_>,
     asked: Vec<EventId>,
     mut action: EventAction,
     excluded: &Exclusions,
 ) -> Result<ChangeOutcome, ApiError> {
+    let (caller, scope) = scoped_caller;
     let (mut events, mut others) = split(&admin.view().state, scope, asked.clone());
     others.extend(events.iter().filter_map(|id| Some((*id, ApiError::new(Code::WrongState, excluded.get(id)?)))));
     events.retain(|id| !excluded.contains_key(id));

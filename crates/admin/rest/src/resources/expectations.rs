@@ -93,7 +93,8 @@ pub async fn list(
 pub fn search(
     admin: &Admin,
     _: &Read,
-    (owner, text): (&ExpectationOwnerQuery, &str),
+    owner: &ExpectationOwnerQuery,
+    text: &str,
     part: &Part,
 ) -> Result<Found<ExpectationView>, ApiError> {
     let (state, text) = (admin.view().state, text.trim().to_lowercase());
@@ -136,7 +137,8 @@ fn stored<'a>(state: &'a State, name: &str, owner: &ExpectationOwnerQuery) -> Op
 /// Repeats the checks of `PUT`, which stops at the first error.
 pub fn all_errors(
     state: &State,
-    (name, owner): (&str, &ExpectationOwnerQuery),
+    name: &str,
+    owner: &ExpectationOwnerQuery,
     settings: &ExpectationSettings,
 ) -> Vec<ApiError> {
     let mut errors = flotilla_routes::expectation_errors(state, settings, stored(state, name, owner), now_ms());
@@ -155,7 +157,8 @@ pub struct ExpectationPreview {
 
 pub fn preview(
     state: &State,
-    (name, owner): (&str, &ExpectationOwnerQuery),
+    name: &str,
+    owner: &ExpectationOwnerQuery,
     settings: &ExpectationSettings,
 ) -> Result<ExpectationPreview, ApiError> {
     let row = checked(state, &key_of(name, owner)?, settings)?;

@@ -216,13 +216,14 @@ pub async fn contents(
         effects: vec![EffectKind::ReadContents.on(&row.account)],
     };
     let permit = admin.authorise(&caller, StaffAction::Operation(reading)).await?;
-    attachment(&permit, (row.blob, row.length), &row.path).await
+    attachment(&permit, row.blob, row.length, &row.path).await
 }
 
 /// The contents as a download under the file's name.
 pub(super) async fn attachment(
     permit: &StaffPermit<'_>,
-    (blob, length): (BlobId, u64),
+    blob: BlobId,
+    length: u64,
     path: &FilePath,
 ) -> Result<HttpResponse, ApiError> {
     let opened = permit

@@ -66,7 +66,8 @@ pub(super) fn path_in(
     state: &State,
     caller: &Caller,
     account: &AccountName,
-    (field, text): (&str, &str),
+    field: &str,
+    text: &str,
 ) -> Result<FilePath, ApiError> {
     let parse =
         |text: &str| FilePath::parse(text).map_err(|error| ApiError::invalid(field, format!("{text:.300?}: {error}")));
@@ -105,7 +106,7 @@ pub async fn get(
 ) -> Result<HttpResponse, ApiError> {
     let state = admin.fresh_view().await?.state;
     let account = account_named(&state, &guard.0, &name.account)?;
-    let path = path_in(&state, &guard.0, &account, ("path", &name.path))?;
+    let path = path_in(&state, &guard.0, &account, "path", &name.path)?;
     let file = state.file(&account, &path).ok_or_else(|| Rejection::from(NoSuchFile { path: path.clone() }))?;
     if state.contents.is_held(file.blob) {
         let error = ApiError::new(Code::WrongState, format!("the virus scanner has not released {path}"));
@@ -115,7 +116,7 @@ pub async fn get(
     let effect = EffectKind::ReadContents.at(&state, &account, path.as_str());
     let reading = operation("file.get", effect, &account, &path, [None, contents]);
     let permit = admin.authorise(&guard.0, StaffAction::Operation(reading)).await?;
-    attachment(&permit, (file.blob, file.length), &path).await
+    attachment(&permit, file.blob, file.length, &path).await
 }
 
 async fn put(
@@ -139,7 +140,7 @@ pub async fn put_file(
     if query.path.ends_with('/') {
         return Err(ApiError::invalid("path", "a file name cannot end with a slash"));
     }
-    let path = path_in(&state, &guard.0, &account, ("path", &query.path))?;
+    let path = path_in(&state, &guard.0, &account, "path", &query.path)?;
     let sha256 = Sha256::parse(&query.sha256)
         .ok_or_else(|| ApiError::invalid("sha256", "64 hexadecimal digits are expected"))?;
     let former = state.check_target(&account, &path, query.size_bytes)?;
@@ -163,7 +164,7 @@ pub async fn put_file(
     let order = FileOrder {
         condition: former.map_or(PutCondition::MustNotExist, |old| PutCondition::MustMatch(old.sha256)),
         sha256: Some(sha256),
-        ..FileOrder::new(&state, caller, (&account, path), query.size_bytes)
+        ..FileOrder::new(&state, caller, &account, path, query.size_bytes)
     };
     permit.store(order, pieces).await
 }
@@ -174,7 +175,7 @@ fn name_taken(path: FilePath) -> ApiError {
 
 impl FileOrder {
     /// An order for an imported file without a time.
-    pub(super) fn new(state: &State, caller: &Caller, (account, path): (&AccountName, FilePath), length: u64) -> Self {
+    pub(super) fn new(state: &State, caller: &Caller, account: &AccountName, path: FilePath, length: u64) -> Self {
         Self {
             account: account.clone(),
             account_created_ms: state.partners.accounts().get(account).map(|row| row.incarnation()),
@@ -196,7 +197,7 @@ pub async fn make_folder(
 ) -> Result<web::Json<Done>, ApiError> {
     let state = admin.fresh_view().await?.state;
     let account = account_named(&state, &guard.0, &name.account)?;
-    let path = path_in(&state, &guard.0, &account, ("path", &name.path))?;
+    let path = path_in(&state, &guard.0, &account, "path", &name.path)?;
     Ok(done(&admin.change(&guard.0, Command::Files(MakeFolder { account, path, now_ms: now_ms() })).await?))
 }
 
@@ -207,9 +208,9 @@ pub async fn move_entry(
 ) -> Result<web::Json<Done>, ApiError> {
     let state = admin.fresh_view().await?.state;
     let account = account_named(&state, &guard.0, &request.account)?;
-    let from = path_in(&state, &guard.0, &account, ("from", &request.from))?;
+    let from = path_in(&state, &guard.0, &account, "from", &request.from)?;
     let to = if request.to.ends_with('/') { format!("{}{}", request.to, from.file_name()) } else { request.to };
-    let to = path_in(&state, &guard.0, &account, ("to", &to))?;
+    let to = path_in(&state, &guard.0, &account, "to", &to)?;
     if !request.replace && state.stored_entry(&account, to.as_str()).is_some() {
         return Err(name_taken(to));
     }

@@ -260,7 +260,7 @@ async fn store(
     if let Some(site) = open.site {
         return Err(ApiError::new(Code::WrongState, format!("this import takes its files from {site}")));
     }
-    let path = path_in(&state, &guard.0, &account, ("path", &file.path))?;
+    let path = path_in(&state, &guard.0, &account, "path", &file.path)?;
     if file.check_only {
         let state = admin.fresh_view().await?.state;
         let former = files::check_room_for_file(&state, &account, &path, file.size_bytes)?;
@@ -273,7 +273,7 @@ async fn store(
     }
     let order = FileOrder {
         modified_ms: file.modified_at.map(to_ms),
-        ..FileOrder::new(&state, &guard.0, (&account, path), file.size_bytes)
+        ..FileOrder::new(&state, &guard.0, &account, path, file.size_bytes)
     };
     let effects = vec![EffectKind::WriteContents.at(&state, &account, order.path.as_str())];
     drop(state);
@@ -322,7 +322,7 @@ async fn copy(
     let mut orders = Vec::new();
     for file in &request.files {
         let order =
-            FileOrder::new(&state, &guard.0, (&account, path_in(&state, &guard.0, &account, ("path", &file.path))?), 0);
+            FileOrder::new(&state, &guard.0, &account, path_in(&state, &guard.0, &account, "path", &file.path)?, 0);
         orders.push((at_site(&open, &file.from)?.1, FileOrder { modified_ms: file.modified_at.map(to_ms), ..order }));
     }
     let effects =
@@ -346,9 +346,9 @@ async fn change(
     let removals = request
         .remove
         .iter()
-        .map(|path| Ok(ImportChange::Remove { path: path_in(&state, &guard.0, &account, ("remove", path))? }));
+        .map(|path| Ok(ImportChange::Remove { path: path_in(&state, &guard.0, &account, "remove", path)? }));
     let folders = request.folders.iter().map(|folder| {
-        let path = path_in(&state, &guard.0, &account, ("folders", &folder.path))?;
+        let path = path_in(&state, &guard.0, &account, "folders", &folder.path)?;
         Ok(ImportChange::Folder { path, modified_ms: folder.modified_at.map(to_ms) })
     });
     let changes = removals.chain(folders).collect::<Result<Vec<_>, ApiError>>()?;

@@ -103,7 +103,8 @@ pub(super) fn take_secrets(request: &mut IntegrationRequest) -> NewSecrets {
 pub(super) async fn sealed_secret(
     admin: &Admin,
     state: &State,
-    (name, row): (&IntegrationName, &Integration),
+    name: &IntegrationName,
+    row: &Integration,
     new: NewSecrets,
     expected_version: &mut Option<u64>,
 ) -> Result<Option<Sealed>, ApiError> {

@@ -108,7 +108,7 @@ pub async fn change(
     let code = edge_keys::code_in(&request);
     let mut integration = checked(&admin, &state, &name, request, &mut expected_version).await?;
     if let Some(code) = code {
-        integration = edge_keys::pair(&admin, &caller, &state, (&name, integration), &code, expected_version).await?;
+        integration = edge_keys::pair(&admin, &caller, &state, &name, integration, &code, expected_version).await?;
     }
     let command = Command::Integrations(PutIntegration { name, integration, expected_version, now_ms: now_ms() });
     Ok(changed(&admin.change(&caller, command).await?))
@@ -177,7 +177,7 @@ pub(super) async fn checked(
         version: 0,
     };
     integration.secret =
-        integration_changes::sealed_secret(admin, state, (name, &integration), new, expected_version).await?;
+        integration_changes::sealed_secret(admin, state, name, &integration, new, expected_version).await?;
     if !is_service(kind) && providers::lacks_password(admin, name, &integration) {
         return Err(ApiError::invalid("password", "this integration needs a password"));
     }

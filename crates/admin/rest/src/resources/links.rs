@@ -235,7 +235,8 @@ fn subject_of(state: &State, account: &AccountName, request: &LinkRequest) -> Re
     request.files.iter().map(version).collect::<Result<_, _>>().map(NewLinkSubject::Files)
 }
 
-fn describe(state: &State, (id, grant, link): Listed<'_>) -> LinkView {
+fn describe(state: &State, listed: Listed<'_>) -> LinkView {
+    let (id, grant, link) = listed;
     let status = grant.status(now_ms());
     let obstacle = matches!(status, GrantStatus::Open | GrantStatus::Suspended)
         .then(|| links::obstacle(state, &grant.account, link, now_ms()).or_else(|| grant.check_recipient(state).err()));

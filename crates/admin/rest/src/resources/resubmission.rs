@@ -102,9 +102,9 @@ fn plan(
         (None, Some(number)) => vec![sent_file(state, transfer, number)?],
         (Some(_), Some(_)) => return Err(ApiError::invalid("to", "give either a destination or an archived file")),
     };
-    check_starts_no_route(records, (transfer, row.as_ref()), &archived)?;
+    check_starts_no_route(records, transfer, row.as_ref(), &archived)?;
     check_available(state, transfer, row.as_ref(), &archived)?;
-    let view = describe(state, (transfer, row.as_ref()), &archived);
+    let view = describe(state, transfer, row.as_ref(), &archived);
     let recorded = row.filter(|_| state.transfer(transfer).is_none()).map(Box::new);
     Ok((Command::Queue(ResubmitTransfer { transfer, archived, recorded, node, now_ms: now_ms() }), view))
 }
@@ -130,7 +130,8 @@ fn check_available(
 /// Refuses to repeat a publication that has started its receiver's route, and names the receiver's own transfer.
 fn check_starts_no_route(
     records: Records<'_>,
-    (transfer, row): (TransferId, Option<&Transfer>),
+    transfer: TransferId,
+    row: Option<&Transfer>,
     archived: &[u64],
 ) -> Result<(), ApiError> {
     let state = records.state;
@@ -184,7 +185,7 @@ fn sent_to(state: &State, transfer: TransferId, row: Option<&Transfer>, name: &s
         .remedy(remedy))
 }
 
-fn describe(state: &State, (transfer, row): (TransferId, Option<&Transfer>), archived: &[u64]) -> ResubmissionView {
+fn describe(state: &State, transfer: TransferId, row: Option<&Transfer>, archived: &[u64]) -> ResubmissionView {
     let sent: Vec<_> = archived.iter().filter_map(|number| state.archive.get(number)).collect();
     let logged = row.map(|row| (&row.account, &row.path));
     let received = logged.or_else(|| state.archive.received(transfer).map(|(_, row)| (&row.account, &row.path)));

@@ -155,7 +155,7 @@ impl RouteProposal {
         }
         if let Some(kind) = &kind {
             noted(&mut errors, routes::check_order(kind, &wanted.route.steps));
-            noted(&mut errors, routes::check_loops(state, (account.as_ref(), kind), &wanted));
+            noted(&mut errors, routes::check_loops(state, account.as_ref(), kind, &wanted));
         }
         match kind {
             Some(kind) if errors.is_empty() => Ok(CheckedRoute { key: (account, kind), wanted }),
@@ -215,9 +215,9 @@ impl CheckedRoute {
             return Ok(None);
         }
         let mut after = State::clone(&state);
-        after.apply(&routes::put_command((account, kind), &wanted, None))?;
+        after.apply(&routes::put_command(account, kind, &wanted, None))?;
         admin
-            .rehearse(caller, (state, after), crate::rehearsal::PERIOD_S, crate::rehearsal::PAGE_PATIENCE)
+            .rehearse(caller, state, after, crate::rehearsal::PERIOD_S, crate::rehearsal::PAGE_PATIENCE)
             .await
             .map(Some)
     }

@@ -116,7 +116,7 @@ pub async fn change(
     let (account, kind) = (name_in_path(&account)?, kind_of(&query)?);
     let lane = change.lane.as_deref().map(lane_of).transpose()?;
     let priority = change.priority.map(priority).transpose()?;
-    let former = keys_kept(&admin, &change.steps, (&account, &kind), expected_version).await?;
+    let former = keys_kept(&admin, &change.steps, &account, &kind, expected_version).await?;
     let steps = steps::read_all(change.steps, &former, &admin.parts().secrets)?;
     check_steps(&admin, &account, &kind, &steps).await?;
     let count = steps.len();
@@ -148,7 +148,7 @@ async fn patch(
     let lane = patch.lane.map(|lane| lane.as_deref().map(lane_of).transpose()).transpose()?;
     let priority = patch.priority.map(|value| value.map(priority).transpose()).transpose()?;
     let given = patch.steps.as_deref().unwrap_or_default();
-    let former = keys_kept(&admin, given, (&account, &kind), expected_version).await?;
+    let former = keys_kept(&admin, given, &account, &kind, expected_version).await?;
     let steps = patch.steps.map(|steps| steps::read_all(steps, &former, &admin.parts().secrets)).transpose()?;
     if let Some(steps) = &steps {
         check_steps(&admin, &account, &kind, steps).await?;
@@ -235,19 +235,20 @@ async fn check_steps(admin: &Admin, account: &AccountName, kind: &KindPattern, s
     let state = admin.fresh_view().await?.state;
     check_against(&state, steps, find(&state, account, kind).map_or(&[][..], |route| &route.steps[..]))?;
     let route = Route { steps: steps.to_vec(), ..Route::default() };
-    check_loops(&state, (Some(account), kind), &RouteVersion { route: route.into(), ..RouteVersion::default() })
+    check_loops(&state, Some(account), kind, &RouteVersion { route: route.into(), ..RouteVersion::default() })
 }
 
 /// Refuses a route whose published files would start it, or another route, again and again. A route that already does so can be changed.
 pub(super) fn check_loops(
     state: &State,
-    (account, kind): (Option<&AccountName>, &KindPattern),
+    account: Option<&AccountName>,
+    kind: &KindPattern,
     wanted: &RouteVersion,
 ) -> Result<(), ApiError> {
     check_new_loops(state, account, kind, wanted, || {
         let mut next = state.clone();
         // The real command reports a rejection.
-        let _ = next.apply(&put_command((account.cloned(), kind.clone()), wanted, None));
+        let _ = next.apply(&put_command(account.cloned(), kind.clone(), wanted, None));
         next
     })
 }
@@ -270,7 +271,8 @@ pub(super) fn check_new_loops(
 
 /// Saves the route of an account, or without an account a shared one.
 pub(super) fn put_command(
-    (account, kind): (Option<AccountName>, KindPattern),
+    account: Option<AccountName>,
+    kind: KindPattern,
     wanted: &RouteVersion,
     expected_version: Option<u64>,
 ) -> Command {
@@ -317,7 +319,8 @@ fn find<'a>(state: &'a State, account: &AccountName, kind: &KindPattern) -> Resu
 async fn keys_kept(
     admin: &Admin,
     given: &[StepChange],
-    (account, kind): (&AccountName, &KindPattern),
+    account: &AccountName,
+    kind: &KindPattern,
     expected_version: Option<u64>,
 ) -> Result<Vec<Step>, ApiError> {
     if !given.iter().filter_map(StepChange::webhook).any(|webhook| webhook.keep_key) {

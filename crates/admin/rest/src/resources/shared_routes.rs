@@ -129,8 +129,8 @@ pub(super) async fn save(
     let former = state.routes.route_in_use(account.as_ref(), &kind).unwrap_or_default();
     routes::check_order(&kind, &wanted.route.steps)?;
     routes::check_against(&state, &wanted.route.steps, &former.route.steps)?;
-    routes::check_loops(&state, (account.as_ref(), &kind), &wanted)?;
-    let command = routes::put_command((account.clone(), kind.clone()), &wanted, expected_version);
+    routes::check_loops(&state, account.as_ref(), &kind, &wanted)?;
+    let command = routes::put_command(account.clone(), kind.clone(), &wanted, expected_version);
     let before = Arc::clone(&state);
     let owner = account.clone();
     let former_row = state.routes.shared_routes().get(&kind).filter(|_| owner.is_none()).cloned();
@@ -159,9 +159,7 @@ fn preview(state: &State, account: Option<AccountName>, kind: &KindPattern, want
     let mut reach = reach(state, shared, steps, &accounts);
     if shared.is_none() {
         let others = accounts.iter().flat_map(|account| flotilla_model::routes::shared_routes_of(state, account));
-        reach
-            .warnings
-            .extend(others.filter_map(|(other, row)| hiding_warning((kind, steps), (other, &row.route.steps))));
+        reach.warnings.extend(others.filter_map(|(other, row)| hiding_warning((kind, steps), other, &row.route.steps)));
     }
     RouteSaved { reach, deletes, ..RouteSaved::default() }
 }

@@ -67,7 +67,9 @@ pub async fn arrivals(
     let found = admin.read_records(admin.view().state, move |records| {
         statistics::arrivals(
             records,
-            (since_ms, step_ms, most),
+            since_ms,
+            step_ms,
+            most,
             CountedAccounts { scope: &scope, only: account.as_ref() },
         )
     });

@@ -96,7 +96,7 @@ pub async fn search(
             failed += usize::from(row.standing().state.is_failure());
             ControlFlow::Continue(())
         });
-        let found = rows.found((records, &search, &coverage), |row, column| match column {
+        let found = rows.found(records, &search, &coverage, |row, column| match column {
             "name" => SortKey::Text(row.name()),
             "account" => SortKey::Text(&row.account),
             "size" => SortKey::Number(row.size_bytes),

@@ -11,11 +11,13 @@ use crate::records::Records;
 /// The start of each step and its files, oldest first. Steps without files are omitted. At most the newest `most` files are counted.
 pub(crate) fn arrivals(
     records: Records<'_>,
-    (since_ms, step_ms, most): (u64, u64, usize),
+    since_ms: u64,
+    step_ms: u64,
+    most: usize,
     accounts: CountedAccounts<'_>,
 ) -> (Vec<(u64, TransferStatistics)>, Vec<RecordGap>) {
     let mut found: BTreeMap<u64, TransferStatistics> = BTreeMap::new();
-    let gaps = accounts.visit(records, (since_ms, None, most), |row, one| {
+    let gaps = accounts.visit(records, since_ms, None, most, |row, one| {
         *found.entry(row.stored_ms - row.stored_ms % step_ms).or_default() += one;
         ControlFlow::Continue(())
     });

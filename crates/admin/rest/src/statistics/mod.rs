@@ -116,7 +116,9 @@ impl CountedAccounts<'_> {
     fn visit(
         self,
         records: Records<'_>,
-        (since_ms, until_ms, most): (u64, Option<u64>, usize),
+        since_ms: u64,
+        until_ms: Option<u64>,
+        most: usize,
         mut visit: impl FnMut(&Transfer, TransferStatistics) -> ControlFlow<()>,
     ) -> Vec<RecordGap> {
         let account = self.only.map(AccountName::as_str);
@@ -151,7 +153,7 @@ pub(crate) fn count(
     let state = records.state;
     let mut counted = CountsByInterval { wanted: wanted.clone(), rows: BTreeMap::new() };
     let is_within = |at_ms: u64| at_ms >= wanted.since_ms && at_ms < wanted.until_ms;
-    let gaps = accounts.visit(records, (wanted.since_ms, Some(wanted.until_ms), COUNTED_MAX), |row, one| {
+    let gaps = accounts.visit(records, wanted.since_ms, Some(wanted.until_ms), COUNTED_MAX, |row, one| {
         counted.row(row.stored_ms, row.account.clone()).0 += one;
         if counted.keep_limit().is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     });

@@ -172,7 +172,7 @@ fn a_chart_that_counts_only_the_newest_files_says_so() {
         state.apply(&stored("bob", number, DAY_MS + number as u64 * HOUR_MS)).unwrap();
     }
     let records = Records { state: &state, history: &Default::default() };
-    let chart = |most| arrivals(records, (DAY_MS, HOUR_MS, most), CountedAccounts { scope: &Scope::All, only: None });
+    let chart = |most| arrivals(records, DAY_MS, HOUR_MS, most, CountedAccounts { scope: &Scope::All, only: None });
     assert_eq!((chart(3).0.len(), chart(3).1), (3, Vec::new()));
     let (steps, gaps) = chart(2);
     assert_eq!(

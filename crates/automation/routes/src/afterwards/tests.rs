@@ -120,7 +120,7 @@ fn the_dry_run_says_what_stays() {
         ),
     ] {
         let steps = steps(lines);
-        let mut plan = Plan::new(&state, &account, example("in/a.csv").map(|one| one.file), (0, 0)).of_route(&steps);
+        let mut plan = Plan::new(&state, &account, example("in/a.csv").map(|one| one.file), 0, 0).of_route(&steps);
         let said: Vec<_> = steps.iter().map(|step| plan.advance(&StepChange::of(step).unwrap()).does).collect();
         assert_eq!(said.join(" | "), expected);
     }

@@ -71,7 +71,7 @@ fn texts_in<'a>(subject: &str, settings: &'a Value) -> Vec<(&'a str, &'a str)> {
 }
 
 /// The path of an AS2 message is normalised like that of an upload, so the spelling of its folder's accents does not matter.
-fn as_used(subject: &str, (field, syntax): (&str, Syntax), text: &str) -> String {
+fn as_used(subject: &str, field: &str, syntax: Syntax, text: &str) -> String {
     match (subject, field) {
         (Integration::AS2_PARTNER, _) => composed(text),
         // `check_references` refuses the quotes unless the site has data sets.
@@ -96,8 +96,7 @@ fn syntax_in(subject: &str, field: &str, settings: &Value) -> Syntax {
 pub(crate) fn check_expandable(subject: &str, settings: &Value) -> Result<(), SettingError> {
     for (field, text) in texts_in(subject, settings) {
         let syntax = syntax_in(subject, field, settings);
-        if let Some(problem) =
-            syntax.problem(&as_used(subject, (field, syntax), text)).filter(|problem| problem.is_fatal)
+        if let Some(problem) = syntax.problem(&as_used(subject, field, syntax, text)).filter(|problem| problem.is_fatal)
         {
             return Err(problem.at(field, text));
         }
@@ -148,7 +147,7 @@ impl<'a> Checker<'a> {
             if former.iter().any(has_it) {
                 None
             } else {
-                self.text(field, syntax, &as_used(subject, (field, syntax), text))
+                self.text(field, syntax, &as_used(subject, field, syntax, text))
             }
         };
         let mut errors: Vec<_> = texts_in(subject, settings).into_iter().filter_map(error).collect();

@@ -48,7 +48,7 @@ impl SelectStep {
 impl Declaration for SelectStep {
     fn dry_run(&self, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {
         let Selection { files, remaining, left_out, .. } =
-            selected(run.state, run.account, (self, run.steps), &run.values, run.values.at_ms)?;
+            selected(run.state, run.account, self, run.steps, &run.values, run.values.at_ms)?;
         Ok(Planned { remaining, ..Planned::on(format!("takes {{files}}{}", remark(left_out)), files) })
     }
 }

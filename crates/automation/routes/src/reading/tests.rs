@@ -81,7 +81,7 @@ fn a_value_is_read_before_it_is_used() {
 /// The last step's problem, or else its description.
 fn forecast(lines: &str, name: &str) -> String {
     let (state, owner, steps) = (with_accounts(1), account(0), route(lines));
-    let mut plan = Plan::new(&state, &owner, example(name).map(|one| one.file), (1, START_MS)).of_route(&steps);
+    let mut plan = Plan::new(&state, &owner, example(name).map(|one| one.file), 1, START_MS).of_route(&steps);
     let mut all: Vec<_> = steps.iter().map(|step| plan.advance(&StepChange::of(step).unwrap())).collect();
     all.pop().map(|last| last.problem.unwrap_or(last.does)).unwrap()
 }

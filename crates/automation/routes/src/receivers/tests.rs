@@ -57,7 +57,7 @@ fn change(line: &str) -> StepChange {
 
 fn forecast(state: &State, line: &str, names: &[&str]) -> Forecast {
     let sender = account(0);
-    let mut plan = Plan::new(state, &sender, None, (1, START_MS));
+    let mut plan = Plan::new(state, &sender, None, 1, START_MS);
     plan.files = names.iter().map(|name| example(name).unwrap()).collect();
     plan.advance(&change(line))
 }

@@ -54,7 +54,7 @@ fn with_files(paths: impl IntoIterator<Item = String>) -> State {
 
 fn select_all(state: &State) -> Selection {
     let step = serde_json::from_value(json!({"recursive": true})).unwrap();
-    selected(state, &ann(), (&step, &[]), &Placeholders::default(), u64::MAX).unwrap()
+    selected(state, &ann(), &step, &[], &Placeholders::default(), u64::MAX).unwrap()
 }
 
 fn paths(selection: &Selection) -> Vec<&str> {

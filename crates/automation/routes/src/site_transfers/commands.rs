@@ -100,7 +100,8 @@ fn is_word(value: &str) -> bool {
 
 /// The commands for the file at `index`.
 pub(super) fn expand_commands(
-    (field, templates): (&str, &[String]),
+    field: &str,
+    templates: &[String],
     time: CommandTime,
     values: &Placeholders<'_>,
     index: usize,
@@ -112,7 +113,7 @@ pub(super) fn expand_commands(
             return Err(refuse(&problem).into());
         }
         let rule = "a value in a command must be one word of letters, digits and . _ - @ # $";
-        let command = fill_checked((field, template), values, index, (is_word, rule))?;
+        let command = fill_checked(field, template, values, index, is_word, rule)?;
         if command.len() > COMMAND_BYTES_MAX {
             return Err(refuse(&format!("expands to more than {COMMAND_BYTES_MAX} bytes")).into());
         }

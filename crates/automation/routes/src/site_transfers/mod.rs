@@ -62,10 +62,12 @@ fn written(template: &str) -> String {
 
 /// Expands the template of a field, if each value passes the test. `rule` describes the test.
 fn fill_checked(
-    (field, template): (&str, &str),
+    field: &str,
+    template: &str,
     values: &Placeholders<'_>,
     index: usize,
-    (is_fit, rule): (impl Fn(&str) -> bool, &str),
+    is_fit: impl Fn(&str) -> bool,
+    rule: &str,
 ) -> Result<String, NamingError> {
     let mut text = String::new();
     for piece in pieces(template) {
@@ -150,10 +152,10 @@ impl SendPlan {
         }
         let (values, mut plan) = (Placeholders { files: &files, ..*values }, Self::default());
         for index in 0..files.len() {
-            let mut before = expand_commands(("before_send", &site.before_send), CommandTime::Before, &values, index)?;
-            before.extend(expand_commands(("before", &step.before), CommandTime::Before, &values, index)?);
-            let mut after = expand_commands(("after", &step.after), CommandTime::After, &values, index)?;
-            after.extend(expand_commands(("after_send", &site.after_send), CommandTime::After, &values, index)?);
+            let mut before = expand_commands("before_send", &site.before_send, CommandTime::Before, &values, index)?;
+            before.extend(expand_commands("before", &step.before, CommandTime::Before, &values, index)?);
+            let mut after = expand_commands("after", &step.after, CommandTime::After, &values, index)?;
+            after.extend(expand_commands("after_send", &site.after_send, CommandTime::After, &values, index)?);
             plan.before.push(before);
             plan.after.push(after);
         }
@@ -242,8 +244,8 @@ impl FetchStep {
                 check_data_set_marks(field, template, &values.folder(template, 0)?)?;
             }
         }
-        let mut commands = expand_commands(("before_fetch", &site.before_fetch), CommandTime::Before, values, 0)?;
-        commands.extend(expand_commands(("before", &self.before), CommandTime::Before, values, 0)?);
+        let mut commands = expand_commands("before_fetch", &site.before_fetch, CommandTime::Before, values, 0)?;
+        commands.extend(expand_commands("before", &self.before, CommandTime::Before, values, 0)?);
         Ok(commands)
     }
 }

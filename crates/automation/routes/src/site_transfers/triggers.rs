@@ -74,7 +74,7 @@ fn lines_of(step: &SendStep, values: &Placeholders<'_>, index: usize) -> Result<
     let is_in_line = |value: &str| !value.contains(char::is_control);
     let mut text = String::new();
     for line in &step.trigger_lines {
-        text += &fill_checked(("trigger_lines", line), values, index, (is_in_line, "a value must not add a line"))?;
+        text += &fill_checked("trigger_lines", line, values, index, is_in_line, "a value must not add a line")?;
         text.push('\n');
     }
     Ok(text)
@@ -104,13 +104,8 @@ pub(super) fn plan_triggers(
         let is_own = site.data_sets && is_new_generation(&path);
         let place = if is_own { triggers.len() } else { *shared.entry(path.clone()).or_insert(triggers.len()) };
         if place == triggers.len() {
-            let mut before = expand_commands(("before_send", &site.before_send), CommandTime::Before, values, index)?;
-            before.extend(expand_commands(
-                ("before_trigger", &step.before_trigger),
-                CommandTime::Before,
-                values,
-                index,
-            )?);
+            let mut before = expand_commands("before_send", &site.before_send, CommandTime::Before, values, index)?;
+            before.extend(expand_commands("before_trigger", &step.before_trigger, CommandTime::Before, values, index)?);
             triggers.push(TriggerFile { index: index as u32, path, contents: Vec::new(), before });
         }
         let text = lines_of(step, values, index)?;

@@ -149,7 +149,7 @@ impl World {
             }
             StepChange::Select(select) => {
                 let event = &worker.event;
-                let found = selected(&self.state, &event.account, (select, &event.route.steps), values, self.now_ms);
+                let found = selected(&self.state, &event.account, select, &event.route.steps, values, self.now_ms);
                 let files = found.unwrap().files.into_iter().map(|one| (one.file.path, one.file.blob)).collect();
                 self.change(worker, RunChange::Select { files, adds: false })?;
             }

@@ -25,9 +25,8 @@ pub(super) fn at(one: &WorkFile, account: Option<&AccountName>, path: &FilePath)
 impl StepRun<'_> {
     pub(super) async fn select(&self, step: &SelectStep) -> Report {
         let (account, own, route) = (self.work.event.account.clone(), step.clone(), self.work.event.route.clone());
-        let Selection { files, left_out, .. } = self
-            .computed(move |state, values| selected(state, &account, (&own, &route.steps), values, now_ms()))
-            .await?;
+        let Selection { files, left_out, .. } =
+            self.computed(move |state, values| selected(state, &account, &own, &route.steps, values, now_ms())).await?;
         if files.is_empty() && step.required {
             return Err(StepFailure::permanent(with_remark(left_out.as_deref(), "there is no file".to_owned())));
         }

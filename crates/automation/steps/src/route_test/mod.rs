@@ -87,7 +87,7 @@ async fn test(real: Arc<Steps>, store: Arc<TestStore>, order: TestOrder) -> Resu
         TestInput::Sample { path, contents } => TestSubject::Sample(stored_sample(&store, path, contents).await?),
     };
     let mut state = State::clone(&state);
-    let work = state.begin_test_run(&account, subject, route, (real.node, now_ms()))?;
+    let work = state.begin_test_run(&account, subject, route, real.node, now_ms())?;
     let log = Arc::new(PrivateLog::new(state));
     let steps = Steps {
         node: real.node,

@@ -277,7 +277,8 @@ pub(super) fn put_delegate(
     name: &AccountName,
     password: Option<&Password>,
     must_change_password: bool,
-    (accounts, groups): (&[AccountName], &[GroupName]),
+    accounts: &[AccountName],
+    groups: &[GroupName],
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     if accounts.len() + groups.len() > DELEGATED_ACCOUNTS_MAX {

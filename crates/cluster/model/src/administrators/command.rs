@@ -110,7 +110,7 @@ impl AdministratorCommand {
             } => {
                 let (password, must_change) = (password.as_ref(), *must_change_password);
                 let outcome = match accounts {
-                    Some(accounts) => put_delegate(state, name, password, must_change, (accounts, groups), *now_ms),
+                    Some(accounts) => put_delegate(state, name, password, must_change, accounts, groups, *now_ms),
                     None => put_administrator(state, name, password, *role, must_change, *now_ms),
                 }?;
                 if let Some(has_right) = handles_files {

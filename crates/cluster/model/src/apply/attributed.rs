@@ -94,7 +94,7 @@ pub(crate) fn carried_out_with(
         return configuration::import_accounts(state, by, *import, *parts, now_ms);
     }
     if let Command::Configuration(CommitBatch { batch, parts, configuration }) = command {
-        return configuration::commit_batch(state, by, (*batch, *parts), *configuration, now_ms);
+        return configuration::commit_batch(state, by, *batch, *parts, *configuration, now_ms);
     }
     let mut action = action_of(command).ok_or(Rejection::NestedCommand)?;
     action.subject += &approvals::shares_of(state, command);

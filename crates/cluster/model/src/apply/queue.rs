@@ -11,7 +11,7 @@ impl QueueCommand {
                 claim(state, *node, *session, *count, *steal_after_ms, *now_ms)
             }
             Self::BeginStep { event, attempt, node, session, step, now_ms } => {
-                begin_step(state, (*event, *attempt, *node, *session), *step, *now_ms)
+                begin_step(state, *event, *attempt, *node, *session, *step, *now_ms)
             }
             Self::RenewLeases { node, session, leases, now_ms } => {
                 renew_leases(state, *node, *session, leases, *now_ms)
@@ -29,8 +29,8 @@ impl QueueCommand {
                         && !state.history.is_erased_at(&row.account, row.stored_ms)
                 });
                 match archived.as_slice() {
-                    [] => resubmit_transfer(state, (*transfer, recorded), *node, *now_ms),
-                    numbers => crate::file_archive::resend(state, (*transfer, recorded), numbers, *node, *now_ms),
+                    [] => resubmit_transfer(state, *transfer, recorded, *node, *now_ms),
+                    numbers => crate::file_archive::resend(state, *transfer, recorded, numbers, *node, *now_ms),
                 }
             }
         }

@@ -19,7 +19,8 @@ use crate::{
 /// dead letter is discarded.
 pub(crate) fn resubmit_transfer(
     state: &mut State,
-    (id, recorded): (TransferId, Option<&Transfer>),
+    id: TransferId,
+    recorded: Option<&Transfer>,
     node: NodeId,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {

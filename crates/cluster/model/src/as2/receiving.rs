@@ -85,7 +85,7 @@ pub(super) fn store_as2_message(state: &mut State, command: &StoreAs2Message) ->
     }
     // Release 0.9 chooses the route by the numbered name.
     let sent_as = if legacy::has_arrivals(state) { &store.file.path } else { &file.path };
-    let target = files::check_file(state, &file, (WayIn::As2, sent_as), 0, false)?;
+    let target = files::check_file(state, &file, WayIn::As2, sent_as, 0, false)?;
     let (partner, message_id) = (arrival.partner.clone(), arrival.message_id.clone());
     let delivery = receipt_url.clone().zip(arrival.receipt.as_ref()).map(|(url, receipt)| As2ReceiptDelivery {
         partner: partner.clone(),

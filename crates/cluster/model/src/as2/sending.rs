@@ -72,7 +72,7 @@ pub(crate) fn change_dispatch(
             state.as2.outbox.insert(id, row);
             trim_outbox(state, REMOVED_PER_MESSAGE);
             let name = std::slice::from_ref(&sealed.name);
-            transfers::name_at_site(state, event, step, (sealed.partner.as_str(), *position, name))?;
+            transfers::name_at_site(state, event, step, sealed.partner.as_str(), *position, name)?;
             runs::report_deliveries(state, event, step, &[(*position, DeliveryState::InDoubt)])?;
         }
         (As2Change::Repeating, Some(delivery)) => {

@@ -42,11 +42,12 @@ pub(crate) fn write_record(state: &mut State, by: Author<'_>, action: AuditActio
 
 pub(crate) fn write_described(
     state: &mut State,
-    (origin, credential): Author<'_>,
+    author: Author<'_>,
     action: AuditAction,
     [before, after]: [Option<String>; 2],
     changes: Vec<ChangeDescription>,
 ) {
+    let (origin, credential) = author;
     let row = AuditRecord {
         id: AuditId(0),
         at_ms: 0,

@@ -170,7 +170,8 @@ fn may_forget_lowering(state: &State, lowering: &AuditLowering) -> bool {
     lowering.at_ms.saturating_add(former_s.max(RETENTION_DEFAULT_S).saturating_mul(1000)) <= state.header.clock_ms
 }
 
-pub(crate) fn note_lowered_limits(state: &mut State, (origin, credential): Author<'_>, lowered: Vec<Lowered>) {
+pub(crate) fn note_lowered_limits(state: &mut State, author: Author<'_>, lowered: Vec<Lowered>) {
+    let (origin, credential) = author;
     let short = |text: &str| shortened_to(text.to_owned(), LOWERING_TEXT_MAX_BYTES);
     for (parameter, from, to) in lowered {
         let mut record = state.audit.shortening();

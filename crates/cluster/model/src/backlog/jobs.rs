@@ -102,7 +102,7 @@ fn work_on_jobs(state: &mut State, mut items: usize) {
         let rest = match Arc::unwrap_or_clone(job) {
             Job::DropHolders { after } => drop_holders(state, after, &mut items),
             Job::DropNames { blobs, after } => drop_names(state, blobs, after, &mut items),
-            Job::DropOwnNames { blobs, account, after } => drop_own_names(state, blobs, (account, after), &mut items),
+            Job::DropOwnNames { blobs, account, after } => drop_own_names(state, blobs, account, after, &mut items),
             Job::DropKeys { account, up_to, after } => state.queue.drop_keys(account, up_to, after, &mut items),
             Job::FollowFolder(moved) => crate::files::follow_folder(state, moved, &mut items),
             Job::Notes(notes) => transfers::work_on_notes(state, notes, &mut items),

@@ -76,7 +76,8 @@ pub(super) fn drop_names(
 pub(super) fn drop_own_names(
     state: &mut State,
     blobs: Arc<Vec<BlobId>>,
-    (account, after): (AccountName, Option<String>),
+    account: AccountName,
+    after: Option<String>,
     items: &mut usize,
 ) -> Option<Job> {
     let (top, after) =

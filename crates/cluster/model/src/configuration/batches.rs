@@ -199,7 +199,8 @@ pub(crate) fn configuration_digest(state: &State) -> u64 {
 pub(crate) fn commit_batch(
     state: &mut State,
     by: Author<'_>,
-    (batch, parts): (u128, u32),
+    batch: u128,
+    parts: u32,
     configuration: u64,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {

@@ -147,7 +147,7 @@ fn report_deadline(
     let partner = state.partner_name(key.0.as_str());
     let mail = expectation.mail_route(key, &partner, deadline, has_partner_text).map(|route| {
         let data = serde_json::json!({ "expectation": key.1.name, "state": deadline.state.name(), "due_ms": due_ms });
-        queue::queue_mail(state, MAIL, (&key.0, due_ms), data.to_string(), route, node)
+        queue::queue_mail(state, MAIL, &key.0, due_ms, data.to_string(), route, node)
     });
     deadline.mail = mail.clone().or(deadline.mail.take());
     tracking::add_to_feed(

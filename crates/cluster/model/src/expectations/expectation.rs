@@ -234,7 +234,8 @@ pub fn expectations_for<'a>(
 }
 
 /// The expectation, unless it is gone or paused, or no longer applies to the account.
-pub fn watched_expectation<'a>(state: &'a State, (account, key): &WatchKey) -> Option<&'a Expectation> {
+pub fn watched_expectation<'a>(state: &'a State, watch_key: &WatchKey) -> Option<&'a Expectation> {
+    let (account, key) = watch_key;
     let applies = match &key.owner {
         ExpectationOwner::Account(owner) => owner == account,
         ExpectationOwner::Group(group) => state.settings_of(account).groups().contains(group),

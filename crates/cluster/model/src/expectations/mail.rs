@@ -20,11 +20,12 @@ impl Expectation {
     /// with a text for partners.
     pub(crate) fn mail_route(
         &self,
-        (account, key): &WatchKey,
+        watch_key: &WatchKey,
         partner_name: &str,
         deadline: &Deadline,
         has_partner_text: bool,
     ) -> Option<Route> {
+        let (account, key) = watch_key;
         let mail = self.mail.as_ref().filter(|mail| mail.on.contains(&deadline.state))?;
         let sentence = match deadline.state {
             DeadlineState::Waiting => return None,

@@ -85,7 +85,9 @@ pub(crate) fn note_outgoing(
     state: &mut State,
     event: &EventRecord,
     step: u32,
-    (site, first, paths): (&str, u32, &[FilePath]),
+    site: &str,
+    first: u32,
+    paths: &[FilePath],
 ) {
     if days_of(state, &event.account) == 0 {
         return;

@@ -79,7 +79,8 @@ pub fn last_sent_to(state: &State, transfer: TransferId, name: &str) -> Vec<u64>
 /// Starts a delivery of sent files. They must belong to one transfer, and have gone to one destination in the same way.
 pub(crate) fn resend(
     state: &mut State,
-    (transfer, recorded): (TransferId, Option<&Transfer>),
+    transfer: TransferId,
+    recorded: Option<&Transfer>,
     numbers: &[u64],
     node: NodeId,
     now_ms: u64,

@@ -132,7 +132,7 @@ fn count_in_report(state: &mut State, arrival: &Arrival<'_>, routing: &Routing) 
     }
     if let Some(run) = arrival.run.filter(|_| arrival.way == WayIn::Publish) {
         let volume = Volume::of_file(arrival.file.length);
-        transfers::count_delivery(state, (&run.account, run.created_ms), Some(arrival.account), volume);
+        transfers::count_delivery(state, &run.account, run.created_ms, Some(arrival.account), volume);
     }
 }
 

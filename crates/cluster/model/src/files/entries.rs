@@ -188,9 +188,9 @@ pub(super) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outco
         return Ok(Outcome::Placed { replaced: false });
     }
     let leftover = Leftover::in_way_of(state, command);
-    let replaced = leftover.is_none() && check_new_place(state, account, to, (&old, &new), &entry, *replaces)?;
+    let replaced = leftover.is_none() && check_new_place(state, account, to, &old, &new, &entry, *replaces)?;
     check_unshared(state, &old)?;
-    check_new_name(state, account, (from, to), &entry)?;
+    check_new_name(state, account, from, to, &entry)?;
     check_extent(state, account, to, entry.folder(), Some(&old))?;
     if old.owner != new.owner {
         check_room_of(state, &new, &entry)?;
@@ -209,7 +209,7 @@ pub(super) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outco
     state.files.drop_locks_within(&old);
     match entry.file().cloned().zip(routing) {
         Some((file, routing)) => {
-            route_later(state, file.transfer, account, (from, to));
+            route_later(state, file.transfer, account, from, to);
             routes::note_new_name(state, account, from, to, &file, &routing);
             arrive_renamed(state, Arrival::new(WayIn::Rename, account, to, file, *now_ms), &old.owner, routing)
         }
@@ -236,8 +236,8 @@ pub(super) fn copy_entry(state: &mut State, command: &CopyEntry) -> Result<Outco
         whole => whole,
     };
     let (old, new) = (state.place(account, from.as_str()), state.place(account, to.as_str()));
-    let replaced = check_new_place(state, account, to, (&old, &new), &entry, *replaces)?;
-    check_new_name(state, account, (from, to), &entry)?;
+    let replaced = check_new_place(state, account, to, &old, &new, &entry, *replaces)?;
+    check_new_name(state, account, from, to, &entry)?;
     check_extent(state, account, to, entry.folder(), None)?;
     check_room_of(state, &new, &entry)?;
     entry.folder().map_or(Ok(()), |folder| contents::check_backlog(state, folder))?;
@@ -288,7 +288,7 @@ fn put_folder(state: &mut State, relocation: &Relocation<'_>, old: &OwnedPath<'_
             continue;
         };
         if way == WayIn::Rename {
-            route_later(state, file.transfer, account, (&from, &to));
+            route_later(state, file.transfer, account, &from, &to);
         }
         let routing = Routing::in_moved_folder(state, way, account, &from, &to, file);
         routes::note_new_name(state, account, &from, &to, file, &routing);
@@ -300,12 +300,7 @@ fn put_folder(state: &mut State, relocation: &Relocation<'_>, old: &OwnedPath<'_
 }
 
 /// If only the history has the transfer of a renamed file, the route is chosen when the row has returned.
-pub(super) fn route_later(
-    state: &mut State,
-    id: TransferId,
-    account: &AccountName,
-    (from, to): (&FilePath, &FilePath),
-) {
+pub(super) fn route_later(state: &mut State, id: TransferId, account: &AccountName, from: &FilePath, to: &FilePath) {
     if state.transfer(id).is_none() && routes::all_routes_of(state, account).next().is_some() {
         let renamed = || Amendment::Renamed { account: account.clone(), from: from.clone(), to: to.clone() };
         history::amend_later(state, id, renamed);
@@ -313,12 +308,7 @@ pub(super) fn route_later(
 }
 
 /// Completes [`route_later`], if the file still has the name. If the queue is full, the file keeps waiting.
-pub(crate) fn route_renamed(
-    state: &mut State,
-    id: TransferId,
-    account: &AccountName,
-    (from, to): (&FilePath, &FilePath),
-) {
+pub(crate) fn route_renamed(state: &mut State, id: TransferId, account: &AccountName, from: &FilePath, to: &FilePath) {
     let Some(file) = state.file(account, to).filter(|file| file.transfer == id).cloned() else { return };
     let (owner, now_ms) = (state.owner_of(account, to.as_str()), state.header.clock_ms);
     let planned = routes::plan_new_name(state, WayIn::Rename, account, from, to, &file, now_ms);
@@ -351,7 +341,8 @@ fn check_new_place(
     state: &State,
     account: &AccountName,
     to: &FilePath,
-    (old, new): (&OwnedPath<'_>, &OwnedPath<'_>),
+    old: &OwnedPath<'_>,
+    new: &OwnedPath<'_>,
     entry: &Entry,
     replaces: Replaces,
 ) -> Result<bool, Rejection> {

@@ -53,7 +53,8 @@ pub(crate) fn prolong_expiries(state: &mut State, by: Correction, after_event: E
 }
 
 /// Whether the name still has the very file that was kept.
-fn is_still_kept(state: &State, (_, blob, account, path): &ExpiryKey, expiry: &FileExpiry) -> bool {
+fn is_still_kept(state: &State, key: &ExpiryKey, expiry: &FileExpiry) -> bool {
+    let (_, blob, account, path) = key;
     state.file(account, path).is_some_and(|row| row.blob == *blob && row.arrived_ms == expiry.arrived_ms)
 }
 

@@ -47,7 +47,8 @@ pub(crate) fn occupant<'a>(state: &'a State, account: &AccountName, path: &str) 
 /// all its users must see alike, or below a file.
 pub(super) fn implied_entry(
     state: &State,
-    (account, path): (&AccountName, &str),
+    account: &AccountName,
+    path: &str,
     at: &OwnedPath<'_>,
 ) -> Option<&'static Entry> {
     let is_implied = !path.is_empty()
@@ -127,7 +128,8 @@ pub fn check_name(state: &State, account: &AccountName, path: &FilePath) -> Resu
 pub(super) fn check_new_name(
     state: &State,
     account: &AccountName,
-    (from, to): (&FilePath, &FilePath),
+    from: &FilePath,
+    to: &FilePath,
     entry: &Entry,
 ) -> Result<(), Rejection> {
     if entry.file().is_some() {

@@ -37,7 +37,7 @@ impl Leftover {
         if routes::wait_for_run(state, account, to).is_some() {
             return None;
         }
-        let numbered = unused_name(state, &mut Numbering::default(), (account, to), upload.blob).ok()?;
+        let numbered = unused_name(state, &mut Numbering::default(), account, to, upload.blob).ok()?;
         state.file(account, &numbered).is_none().then(|| Self { file: file.clone(), numbered })
     }
 

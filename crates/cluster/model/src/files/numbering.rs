@@ -53,7 +53,8 @@ pub fn free_name(state: &State, account: &AccountName, wanted: &FilePath) -> Res
 pub(crate) fn unused_name(
     state: &State,
     numbering: &mut Numbering,
-    (account, wanted): (&AccountName, &FilePath),
+    account: &AccountName,
+    wanted: &FilePath,
     blob: BlobId,
 ) -> Result<FilePath, Rejection> {
     let is_same = |entry: &Entry| entry.file().is_some_and(|there| there.blob == blob);
@@ -65,13 +66,14 @@ pub(crate) fn unused_name(
         let numbers = (2..NUMBERED_MAX).chain(state.header.last_event.max(NUMBERED_MAX)..);
         return Ok(numbers.map(|number| wanted.numbered(number)).find(is_free).unwrap_or_else(|| wanted.clone()));
     }
-    numbering.next((account, wanted), state.limits.name_probes, is_free)
+    numbering.next(account, wanted, state.limits.name_probes, is_free)
 }
 
 impl Numbering {
     fn next(
         &mut self,
-        (account, wanted): (&AccountName, &FilePath),
+        account: &AccountName,
+        wanted: &FilePath,
         probes_max: usize,
         is_free: impl Fn(&FilePath) -> bool,
     ) -> Result<FilePath, Rejection> {
@@ -140,7 +142,7 @@ mod tests {
                     probes.update(|count| count + 1);
                     !taken.contains(path)
                 };
-                let path = numbering.next((&account, &wanted), 500, is_free).unwrap();
+                let path = numbering.next(&account, &wanted, 500, is_free).unwrap();
                 assert!(taken.insert(path));
             }
             assert!(probes.get() < 2600, "{} probes", probes.get());

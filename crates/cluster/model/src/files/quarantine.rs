@@ -162,7 +162,7 @@ fn release_held(state: &mut State, blob: BlobId, naming: &mut Naming, renamed: &
         let placed = if state.runs.returns_to_work_area(row.event, blob) {
             row.original.clone()
         } else {
-            runs::give_name(state, (WayIn::Release, None), row.original.clone(), None, false, naming)?
+            runs::give_name(state, WayIn::Release, None, row.original.clone(), None, false, naming)?
         };
         transfers::note_name(state, placed.file.transfer, &placed.account, &placed.file.path, NameBound::OF_STEPS);
         leave_quarantine(state, &row, None);

@@ -90,7 +90,7 @@ pub(crate) fn store_file(state: &mut State, command: &StoreFile) -> Result<Outco
     }
     check_time(state, *client_modified_ms)?;
     let way = if file.protocol == crate::Protocol::Admin { WayIn::Put } else { WayIn::Upload };
-    let target = check_file(state, file, (way, &file.path), 0, false)?;
+    let target = check_file(state, file, way, &file.path, 0, false)?;
     Ok(record_file(state, file, target.modified_at(*client_modified_ms).sent_by(login.clone())))
 }
 
@@ -118,7 +118,8 @@ fn meets_condition(state: &State, command: &FileStored, old: Option<&FileRecord>
 pub(crate) fn check_file(
     state: &State,
     command: &FileStored,
-    (way, sent_as): (WayIn, &FilePath),
+    way: WayIn,
+    sent_as: &FilePath,
     freed_bytes: u64,
     is_part: bool,
 ) -> Result<FileTarget, Rejection> {
@@ -402,7 +403,7 @@ pub(super) fn move_file(
     }
     let routing = routes::plan_new_name(state, WayIn::Rename, account, from, to, &record, now_ms)?;
     state.advance_clock(now_ms);
-    route_later(state, record.transfer, account, (from, to));
+    route_later(state, record.transfer, account, from, to);
     // Add the new name before removing the old one, so that the contents never lose their last reference.
     state.contents.refer_to(record.blob);
     arrive_renamed(state, Arrival::new(WayIn::Rename, account, to, record, now_ms), &old.owner, routing);

@@ -178,7 +178,7 @@ impl State {
     /// The file or folder at this path. The top folder is not an entry.
     pub fn entry(&self, account: &AccountName, path: &str) -> Option<&Entry> {
         let at = self.place(account, path);
-        self.files.entry_at(&at).or_else(|| implied_entry(self, (account, path), &at))
+        self.files.entry_at(&at).or_else(|| implied_entry(self, account, path, &at))
     }
 
     /// Like [`State::entry`], without the folders that exist only because the account's settings name them.

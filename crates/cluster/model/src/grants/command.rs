@@ -59,14 +59,14 @@ impl GrantCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
             Self::SendMail { key, to, subject, body, now_ms } => {
-                mail::send_once(state, key, (to.as_str(), subject.as_str(), body.as_str()), *now_ms)
+                mail::send_once(state, key, to.as_str(), subject.as_str(), body.as_str(), *now_ms)
             }
             Self::Invite { account, login, language, lifetime_ms, by, now_ms } => {
-                invitations::invite(state, (account, login), (language.as_str(), by.as_str()), *lifetime_ms, *now_ms)
+                invitations::invite(state, account, login, language.as_str(), by.as_str(), *lifetime_ms, *now_ms)
             }
             Self::RevokeGrant { id } => lifecycle::revoke(state, *id),
             Self::RequestReset { login, language, remote, now_ms } => {
-                invitations::request_reset(state, login, (language.as_str(), remote.as_str()), *now_ms)
+                invitations::request_reset(state, login, language.as_str(), remote.as_str(), *now_ms)
             }
             Self::NoteGrantMail { id, note, now_ms } => mail::note_mail(state, *id, note, *now_ms),
             Self::AddLink(new) => crate::links::add_link(state, new),

@@ -49,7 +49,8 @@ pub fn is_given_pgp_key(account: &AccountName, key: &IntegrationName) -> bool {
 /// Applies all of the changes or none. The caller has checked the session.
 pub(super) fn give(
     state: &mut State,
-    (id, session): (GrantId, LoginSessionId),
+    id: GrantId,
+    session: LoginSessionId,
     credential: &GivenCredential,
     remote: &str,
     now_ms: u64,

@@ -100,7 +100,7 @@ pub(super) fn act(state: &mut State, action: &GuestAction, now_ms: u64) -> Resul
         }
         GuestAction::Give { grant, session, credential, remote } => {
             check_guest(state, grant, session)?;
-            give(state, (*grant, *session), credential, remote, now_ms)?;
+            give(state, *grant, *session, credential, remote, now_ms)?;
         }
         GuestAction::SendTestFile { grant, session, path, length } => {
             check_guest(state, grant, session)?;

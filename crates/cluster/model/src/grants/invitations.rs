@@ -93,8 +93,10 @@ pub fn may_reset(state: &State, name: &AccountName) -> bool {
 
 pub(super) fn invite(
     state: &mut State,
-    (account, login): (&AccountName, &AccountName),
-    (language, by): (&str, &str),
+    account: &AccountName,
+    login: &AccountName,
+    language: &str,
+    by: &str,
     lifetime_ms: u64,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
@@ -134,7 +136,8 @@ pub(super) fn invite(
 pub(super) fn request_reset(
     state: &mut State,
     name: &AccountName,
-    (language, remote): (&str, &str),
+    language: &str,
+    remote: &str,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     let login = state.login_named(name).filter(|login| may_reset(state, login.name())).ok_or(GrantClosed)?;

@@ -114,7 +114,7 @@ pub(super) fn queue_mail(state: &mut State, to: &str, topic: MailTopic) -> Optio
     let steps = vec![Step::Action { kind: ActionKind::ProductMail, settings: "{}".to_owned() }];
     let (sender, now_ms) = (AccountName::parse(SENDER).ok()?, state.header.clock_ms);
     let node = state.header.servers.first().copied().unwrap_or(NodeId(0));
-    queue::queue_mail(state, MAIL, (&sender, now_ms), data, Route { steps, ..Route::default() }, node).ok()
+    queue::queue_mail(state, MAIL, &sender, now_ms, data, Route { steps, ..Route::default() }, node).ok()
 }
 
 /// Queues a mail with a fixed text.
@@ -135,7 +135,9 @@ pub(super) fn mail_key(key: &str) -> MailLimit {
 pub(super) fn send_once(
     state: &mut State,
     key: &str,
-    (to, subject, body): (&str, &str, &str),
+    to: &str,
+    subject: &str,
+    body: &str,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     let limit = mail_key(key);

@@ -64,7 +64,7 @@ impl Guards {
         keys.take_while(move |(owner, _)| owner == account).map(|(_, memory)| memory)
     }
 
-    pub(super) fn count(&mut self, account: Option<&AccountName>, memory: GuardMemory, (files, series): (i64, i64)) {
+    pub(super) fn count(&mut self, account: Option<&AccountName>, memory: GuardMemory, files: i64, series: i64) {
         let usage = self.usage_of_memories.get_or_default(&memory);
         usage.files = usage.files.saturating_add_signed(files);
         usage.series = usage.series.saturating_add_signed(series);

@@ -185,7 +185,7 @@ impl Guards {
         for fingerprint in &file.fingerprints {
             self.by_fingerprint.insert((*fingerprint, slot), ());
         }
-        self.count(Some(&file.account), file.memory(), (1, 0));
+        self.count(Some(&file.account), file.memory(), 1, 0);
         // Encoding cannot fail: the row has only numbers and texts. The copy has no spare capacity.
         self.files.insert(slot, postcard::to_stdvec(file).unwrap_or_default().as_slice().into());
     }
@@ -195,7 +195,7 @@ impl Guards {
         for fingerprint in &file.fingerprints {
             self.by_fingerprint.remove(&(*fingerprint, slot));
         }
-        self.count(Some(&file.account), file.memory(), (-1, 0));
+        self.count(Some(&file.account), file.memory(), -1, 0);
     }
 
     pub(super) fn index_files(&mut self) {
@@ -203,7 +203,7 @@ impl Guards {
         for (slot, row) in self.files.clone().iter() {
             let Some(file) = RememberedFile::unpack(row) else { continue };
             keys.extend(file.fingerprints.iter().map(|fingerprint| (*fingerprint, *slot)));
-            self.count(Some(&file.account), file.memory(), (1, 0));
+            self.count(Some(&file.account), file.memory(), 1, 0);
         }
         // Sorted keys fill the nodes of the map completely, and are inserted several times faster.
         keys.sort_unstable();

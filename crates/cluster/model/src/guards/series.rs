@@ -98,12 +98,12 @@ impl Guards {
     pub(super) fn forget_series(&mut self, key: &SeriesKey) {
         let Some(row) = self.series.remove(key) else { return };
         self.series_by_expiry.remove(&(row.until_ms, key.clone()));
-        self.count(row.account.as_ref(), key.memory.clone(), (0, -1));
+        self.count(row.account.as_ref(), key.memory.clone(), 0, -1);
     }
 
     fn index_one_series(&mut self, key: &SeriesKey, row: &GuardSeries) {
         self.series_by_expiry.insert((row.until_ms, key.clone()));
-        self.count(row.account.as_ref(), key.memory.clone(), (0, 1));
+        self.count(row.account.as_ref(), key.memory.clone(), 0, 1);
     }
 
     pub(super) fn index_series(&mut self) {

@@ -90,7 +90,7 @@ impl Amendment {
             }
             Self::Mark(change) => change.apply(state, id),
             Self::Fault(fault) => transfers::keep_fault(state, id, fault),
-            Self::Renamed { account, from, to } => files::route_renamed(state, id, &account, (&from, &to)),
+            Self::Renamed { account, from, to } => files::route_renamed(state, id, &account, &from, &to),
         }
     }
 }

@@ -54,7 +54,7 @@ pub(crate) fn await_decision(state: &mut State, id: EventId) -> bool {
         crate::outcomes::note_trouble(state, &event, crate::outcomes::FileOutcome::Held);
         transfers::note_own_run(state, &event, OwnRunChange::Held(Box::new(hold.clone())));
     }
-    transfers::spread_state(state, id, (TransferState::Held, TransferChange::Held), Some(&hold.reason));
+    transfers::spread_state(state, id, TransferState::Held, TransferChange::Held, Some(&hold.reason));
     // A retry may have succeeded while the worker had the run.
     crate::runs::drop_held_fallback(state, id);
     true

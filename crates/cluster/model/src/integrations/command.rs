@@ -85,10 +85,10 @@ impl IntegrationCommand {
             Self::SealIntegration { name, former, secret } => state.integrations.seal_integration(name, former, secret),
             Self::RequestSiteSlots { name, version, request } => request_site_slots(state, name, *version, request),
             Self::PauseSite { name, reason, by, now_ms } => {
-                pause_site(state, name, (reason.as_deref(), by.as_str()), *now_ms)
+                pause_site(state, name, reason.as_deref(), by.as_str(), *now_ms)
             }
             Self::Provision { id, row, expected_version, added_members, removed_members } => {
-                provision(state, (*id, *expected_version), row.as_deref(), (added_members, removed_members))
+                provision(state, *id, *expected_version, row.as_deref(), added_members, removed_members)
             }
             Self::UseAssertion { digest, expires_ms } => use_assertion(state, digest, *expires_ms),
             Self::NoteMetadataSigners { name, version, former, signers } => {

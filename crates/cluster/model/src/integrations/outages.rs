@@ -184,7 +184,8 @@ pub(super) fn restart_site(state: &mut State, name: &IntegrationName) {
 pub(super) fn pause_site(
     state: &mut State,
     name: &IntegrationName,
-    (reason, by): (Option<&str>, &str),
+    reason: Option<&str>,
+    by: &str,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     if !state.integrations.get(name).is_some_and(Integration::is_site_or_as2_partner) {

@@ -194,9 +194,11 @@ impl Provisioning {
 /// The proposer checks the same conditions and words their refusals, so a rejection only tells it to look again.
 pub(super) fn provision(
     state: &mut State,
-    (id, expected_version): (u64, u64),
+    id: u64,
+    expected_version: u64,
     row: Option<&Provisioned>,
-    (added, removed): (&[u64], &[u64]),
+    added: &[u64],
+    removed: &[u64],
 ) -> Result<Outcome, Rejection> {
     let tables = &state.integrations.provisioning;
     check_version(Some(expected_version), tables.get(id).map_or(0, |row| row.version))?;

@@ -129,19 +129,22 @@ pub(super) fn check_version(
 pub fn check_upload(
     state: &State,
     account: &AccountName,
-    (maker, request): (&LinkMaker, &FileRequest),
-    (path, length): (&FilePath, u64),
+    maker: &LinkMaker,
+    request: &FileRequest,
+    path: &FilePath,
+    length: u64,
 ) -> Result<(), LinkRefusal> {
     check_right(state, maker, Right::Write, path)?;
     check_owner(state, account, maker, path)?;
-    check_room(state, account, request, (path, length))
+    check_room(state, account, request, path, length)
 }
 
 pub(super) fn check_room(
     state: &State,
     account: &AccountName,
     request: &FileRequest,
-    (path, length): (&FilePath, u64),
+    path: &FilePath,
+    length: u64,
 ) -> Result<(), LinkRefusal> {
     check_scanner(state, account)?;
     // A guest cannot rename, so a file with a temporary name would never be scanned.

@@ -31,10 +31,10 @@ pub(crate) fn store_requested(state: &mut State, id: GrantId, file: &FileStored)
     let grant = state.grants.get(&id).filter(|grant| grant.account == file.account && grant.is_running(now_ms));
     let link = grant.and_then(|grant| grant.link()).ok_or(LinkRefusal::Over)?;
     check_open(state, &file.account, &link.maker, now_ms)?;
-    check_room(state, &file.account, link.request().ok_or(LinkRefusal::Over)?, (&file.path, file.length))?;
+    check_room(state, &file.account, link.request().ok_or(LinkRefusal::Over)?, &file.path, file.length)?;
     let path = files::free_name(state, &file.account, &file.path)?;
     let stored = FileStored { path, protocol: Protocol::Link, condition: PutCondition::MustNotExist, ..file.clone() };
-    let target = files::check_file(state, &stored, (WayIn::Link, &file.path), 0, false)?;
+    let target = files::check_file(state, &stored, WayIn::Link, &file.path, 0, false)?;
     state.grants.update(id, |grant| {
         if let Some(LinkSubject::Request(request)) = grant.link_subject_mut() {
             (request.files, request.bytes) = (request.files + 1, request.bytes + file.length);

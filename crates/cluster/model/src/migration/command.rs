@@ -68,7 +68,7 @@ impl MigrationCommand {
                 end_import(state, account, [*files, *bytes, *missing], *now_ms)
             }
             Self::BeginPasswordTrial { login, id, tag, limit, now_ms } => {
-                begin_trial(state, login, (*id, *tag), *limit, *now_ms)
+                begin_trial(state, login, *id, *tag, *limit, *now_ms)
             }
             Self::EndPasswordTrial { login, id, answer, now_ms } => end_trial(state, login, *id, answer, *now_ms),
             Self::ResetPasswordTrials { login } => reset_trials(state, login),

@@ -120,7 +120,8 @@ fn check_learning(state: &State, name: &AccountName, now_ms: u64) -> Result<Inte
 pub(super) fn begin_trial(
     state: &mut State,
     login: &AccountName,
-    (id, tag): (u64, u32),
+    id: u64,
+    tag: u32,
     limit: u32,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {

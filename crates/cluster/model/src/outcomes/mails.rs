@@ -138,7 +138,7 @@ pub(super) fn is_being_sent(state: &State, mail: EventId) -> bool {
 pub(super) fn queue_closing_mail(state: &mut State, account: &AccountName, mail: &ClosingMail, node: NodeId) -> bool {
     let Ok(data) = serde_json::to_string(mail) else { return false };
     let now_ms = state.clock_ms();
-    queue::queue_mail(state, MAIL, (account, now_ms), data, route_to(&mail.to), node).is_ok()
+    queue::queue_mail(state, MAIL, account, now_ms, data, route_to(&mail.to), node).is_ok()
 }
 
 /// Files that end together share a mail. If the queue is full, their rows keep the recipient.

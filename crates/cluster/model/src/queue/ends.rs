@@ -254,7 +254,7 @@ fn report_retry(state: &mut State, event: &EventRecord, reason: &str) {
     let transfer_state = if has_failed { TransferState::FailedSubtransmission } else { TransferState::InProgress };
     let retrying = OwnRunChange::Retrying { has_failed, reason: reason.clone(), change: change.clone() };
     transfers::note_own_run(state, event, retrying);
-    transfers::spread_state(state, event.id, (transfer_state, change), Some(&reason));
+    transfers::spread_state(state, event.id, transfer_state, change, Some(&reason));
 }
 
 /// Schedules a step to run again later, without counting a failure.
@@ -273,7 +273,7 @@ pub(super) fn let_event_wait(state: &mut State, id: EventId, reason: &str, delay
     }
     let not_before_ms = state.header.clock_ms.saturating_add(delay_ms);
     state.queue.set_event_state(id, |event| event.state = EventState::Waiting { not_before_ms });
-    transfers::spread_state(state, id, (TransferState::InProgress, TransferChange::Waiting), Some(reason));
+    transfers::spread_state(state, id, TransferState::InProgress, TransferChange::Waiting, Some(reason));
     if let Some(event) = state.queue.events.get(&id).cloned() {
         transfers::note_own_run(state, &event, OwnRunChange::Waiting(reason.to_owned()));
     }
@@ -307,7 +307,7 @@ pub(crate) fn bury_event(state: &mut State, id: EventId, reason: &str) {
         state.queue.count_in_lane(event.lane, |lane| lane.failed += 1);
         end_transfer(state, &event, TransferState::FailedSubtransmission, Some(reason));
     }
-    transfers::spread_state(state, id, (TransferState::FailedSubtransmission, TransferChange::Failed), Some(reason));
+    transfers::spread_state(state, id, TransferState::FailedSubtransmission, TransferChange::Failed, Some(reason));
     runs::note_dead_letter(state, id);
 }
 
@@ -336,7 +336,7 @@ pub(crate) fn mark_outcome_unknown(state: &mut State, id: EventId, step: u32, re
     let failure = format!("outcome of step {number} unknown: {reason}");
     transfers::note_own_run(state, &event, OwnRunChange::OutcomeUnknown(failure.clone()));
     state.queue.set_event_state(id, |event| event.state = EventState::OutcomeUnknown { since_ms, step, reason });
-    transfers::spread_state(state, id, (TransferState::Paused, TransferChange::OutcomeUnknown), Some(&failure));
+    transfers::spread_state(state, id, TransferState::Paused, TransferChange::OutcomeUnknown, Some(&failure));
 }
 
 impl EventRecord {

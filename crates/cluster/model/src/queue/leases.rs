@@ -93,7 +93,10 @@ pub(crate) fn claim(
 
 pub(crate) fn begin_step(
     state: &mut State,
-    (event, attempt, node, session): (EventId, u32, NodeId, SessionId),
+    event: EventId,
+    attempt: u32,
+    node: NodeId,
+    session: SessionId,
     step: u32,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {

@@ -29,7 +29,8 @@ pub(crate) struct MailKind {
 pub(crate) fn queue_mail(
     state: &mut State,
     mail: MailKind,
-    (account, due_ms): (&AccountName, u64),
+    account: &AccountName,
+    due_ms: u64,
     data: String,
     route: Route,
     node: NodeId,

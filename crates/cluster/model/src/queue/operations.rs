@@ -68,13 +68,8 @@ pub(crate) fn change_events(
         if events.len() > 1 && action.answer() == Some(ResolveAnswer::DoItAgain) {
             doubt_guarded_files(state, *id);
         }
-        match change_event(
-            state,
-            (position, *id),
-            action.unconditional().as_ref().unwrap_or(action),
-            route.as_ref(),
-            by,
-        ) {
+        match change_event(state, position, *id, action.unconditional().as_ref().unwrap_or(action), route.as_ref(), by)
+        {
             Ok(()) => {
                 changed += 1;
                 // With transfer notes, every change to a run also updates the transfers of its files.
@@ -97,7 +92,8 @@ fn doubt_guarded_files(state: &mut State, id: EventId) {
 
 fn change_event(
     state: &mut State,
-    (position, id): (usize, EventId),
+    position: usize,
+    id: EventId,
     action: &EventAction,
     route: Option<&Arc<Route>>,
     by: Option<Author<'_>>,
@@ -202,7 +198,7 @@ pub(crate) fn revive_event(state: &mut State, event: &EventRecord, next_step: u3
     if route.is_some() {
         crate::reconciliation::note_own_plan(state, event.id, crate::reconciliation::Occasion::Restart);
     }
-    transfers::spread_state(state, event.id, (TransferState::InProgress, TransferChange::Resumed), None);
+    transfers::spread_state(state, event.id, TransferState::InProgress, TransferChange::Resumed, None);
     transfers::note_own_run(state, event, OwnRunChange::Resumed);
 }
 

@@ -38,7 +38,7 @@ impl RecoveryCommand {
             Self::SetCounter(correction) => super::counters::set_counter(state, correction),
             Self::StageLateContents(command) => stage_late_contents(state, command),
             Self::RestoreLateFiles { cluster, node, changes, now_ms } => {
-                restore_late_files(state, (*cluster, *node), &changes.0, *now_ms)
+                restore_late_files(state, *cluster, *node, &changes.0, *now_ms)
             }
         }
     }

@@ -72,7 +72,7 @@ pub(super) fn continue_from_copies(
         }
 
         let after = format!("started from copied disks; records of {:032x}", copies.lineage);
-        audit_recovery(state, ("restore", "copied disks"), ("cluster.restore", node), [Some(before), Some(after)])?;
+        audit_recovery(state, "restore", "copied disks", "cluster.restore", node, [Some(before), Some(after)])?;
         Ok(node)
     })?;
     *state = next;

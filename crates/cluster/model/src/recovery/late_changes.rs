@@ -79,7 +79,8 @@ pub(crate) fn unstage(state: &mut State, contents: BlobId) {
 
 pub(super) fn restore_late_files(
     state: &mut State,
-    (cluster, node): (u128, NodeId),
+    cluster: u128,
+    node: NodeId,
     changes: &[LateChange],
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {

@@ -96,5 +96,5 @@ fn audit_promotion(state: &mut State, site: &NewMainSite) -> Result<(), Rejectio
     let operation = if promotion.is_forced { "reserve.promote-forced" } else { "reserve.promote" };
     let before = format!("cluster {}", promotion.former_cluster);
     let after = format!("cluster {}; {}", promotion.cluster, site.summary);
-    audit_recovery(state, (&site.operator, "folder"), (operation, promotion.node), [Some(before), Some(after)])
+    audit_recovery(state, &site.operator, "folder", operation, promotion.node, [Some(before), Some(after)])
 }

@@ -88,6 +88,6 @@ fn move_in(state: &mut State, home: &NewHome) -> Result<NodeId, Rejection> {
     let Outcome::MemberAdmitted { node, .. } = admitted else { return Err(Rejection::NestedCommand) };
 
     let after = format!("cluster {:032x}", home.cluster_id);
-    audit_recovery(state, ("restore", "archive"), ("cluster.restore", node), [None, Some(after)])?;
+    audit_recovery(state, "restore", "archive", "cluster.restore", node, [None, Some(after)])?;
     Ok(node)
 }

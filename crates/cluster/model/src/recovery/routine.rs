@@ -153,8 +153,10 @@ fn catch_up_with_the_time(state: &mut State, gap: &Gap, report: &mut RecoveryRep
 /// Writes the audit row of a recovery. `by` has the user and the credential.
 pub(super) fn audit_recovery(
     state: &mut State,
-    (who, credential): (&str, &str),
-    (operation, node): (&str, NodeId),
+    who: &str,
+    credential: &str,
+    operation: &str,
+    node: NodeId,
     [before, after]: [Option<String>; 2],
 ) -> Result<(), Rejection> {
     let subject = state.members.get(&node).map(|member| member.name.clone()).unwrap_or_default();

@@ -61,7 +61,8 @@ impl Routes {
 /// Stores a route. An empty list of steps removes it.
 pub(super) fn put_kind_route(
     state: &mut State,
-    (account, kind): (&AccountName, &KindPattern),
+    account: &AccountName,
+    kind: &KindPattern,
     steps: &[Step],
     lane: Option<&LaneName>,
     priority: Option<Priority>,

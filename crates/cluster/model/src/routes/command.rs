@@ -33,7 +33,7 @@ impl RouteCommand {
         match self {
             Self::ChangeSharedRoutes { change, now_ms } => change_shared_routes(state, change, *now_ms),
             Self::PutKindRoute { account, kind, steps, lane, priority, expected_version } => {
-                put_kind_route(state, (account, kind), steps, lane.as_ref(), *priority, *expected_version)
+                put_kind_route(state, account, kind, steps, lane.as_ref(), *priority, *expected_version)
             }
             Self::FireSchedule { account, kind, firing, node, now_ms } => {
                 fire_schedule(state, (account.clone(), kind.clone()), *firing, *node, *now_ms)

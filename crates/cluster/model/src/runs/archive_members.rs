@@ -159,7 +159,7 @@ fn begin_member(
         return Err(NotRouted { path: sent_as, reason }.into());
     }
     routes::check_plan(state, &plan)?;
-    let provenance = provenance_of(state, event, one.file.transfer, (account, &input))?;
+    let provenance = provenance_of(state, event, one.file.transfer, account, &input)?;
     row.arrival.change(|notes| notes.provenance = Some(provenance.into()));
 
     one.file.transfer = record.transfer;

@@ -206,10 +206,10 @@ fn apply_run_change(
             state.runs.work_files(event).iter().for_each(|one| remove_unless_copy(state, event.id, one))
         }
         RunChange::Conclude(conclusion) => conclude(state, event, conclusion, naming)?,
-        RunChange::Select { files, adds } => select_files(state, (event, step), files, *adds)?,
+        RunChange::Select { files, adds } => select_files(state, event, step, files, *adds)?,
         RunChange::Deliveries { files } => return report_deliveries(state, event, step, files),
         RunChange::Publish { files, starts_route } => {
-            return publish_files(state, (event, step), files, *starts_route, naming);
+            return publish_files(state, event, step, files, *starts_route, naming);
         }
         RunChange::As2 { id, change } => return as2::change_dispatch(state, event, step, *id, change),
         RunChange::BeginUploads { generation } => state.runs.begin_uploads(event.id, step, *generation)?,
@@ -219,7 +219,7 @@ fn apply_run_change(
         RunChange::NoteUpload { position, generation, is_begun: false } => {
             gate::forget_upload(state, event.id, step, *position, *generation)
         }
-        RunChange::AtSite { site, change } => change_at_site(state, (event, step), site, change),
+        RunChange::AtSite { site, change } => change_at_site(state, event, step, site, change),
         RunChange::SetValues(values) => state.runs.set_values(event.id, values.clone()),
         RunChange::SkipSteps => state.runs.note_unmet_condition(event, step)?,
         RunChange::Hold(request) => crate::holds::hold_run(state, event, step, request),
@@ -256,7 +256,7 @@ fn apply_run_change(
         }
         RunChange::NameAtSite { site, first, paths } => {
             gate::note_places(state, event, step, site, *first, paths);
-            transfers::name_at_site(state, event, step, (site, *first, paths))?
+            transfers::name_at_site(state, event, step, site, *first, paths)?
         }
         RunChange::Legacy(LegacyRunChange::NotDelivered) => progress.is_in_doubt = false,
         RunChange::Legacy(LegacyRunChange::DownloadingOne { path }) => {
@@ -320,7 +320,7 @@ fn place_files(
             || state.file(&one.account, path).is_some_and(|there| queue::came_after(state, event, &one.file, there));
         let is_estimated = || crate::recovery::has_estimated_number(state, event, one.file.transfer, path);
         let may_replace = replaces && !is_estimated() && !is_overtaken() && !taken.contains(path);
-        let one = give_name(state, (way, Some(event)), one, original, may_replace, naming)?;
+        let one = give_name(state, way, Some(event), one, original, may_replace, naming)?;
         taken.extend(replaces.then(|| one.file.path.clone()));
         placed.push(one);
     }
@@ -333,7 +333,8 @@ fn place_files(
 
 fn select_files(
     state: &mut State,
-    (event, step): (&EventRecord, u32),
+    event: &EventRecord,
+    step: u32,
     wanted: &[(FilePath, BlobId)],
     adds: bool,
 ) -> Result<(), Rejection> {

@@ -105,12 +105,12 @@ pub(super) fn store_fetched(
     } else if legacy::has_arrivals(state) {
         files::free_name(state, &account, &wanted)?
     } else {
-        files::unused_name(state, &mut Numbering::default(), (&account, &wanted), *blob)?
+        files::unused_name(state, &mut Numbering::default(), &account, &wanted, *blob)?
     };
     if way == WayIn::PassOn {
         command.protocol = crate::Protocol::PassOn;
     }
-    let target = files::check_file(state, &command, (way, &wanted), 0, false)?;
+    let target = files::check_file(state, &command, way, &wanted, 0, false)?;
     let modified_ms = modified_ms.filter(|time_ms| files::check_time(state, Some(*time_ms)).is_ok());
     let stored = files::record_file(state, &command, target.modified_at(modified_ms));
     if let Outcome::FileStored { transfer, .. } = stored {

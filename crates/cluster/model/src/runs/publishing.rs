@@ -61,7 +61,8 @@ pub fn waiting_since_ms(state: &State, one: &WorkFile, run_created_ms: u64) -> u
 
 pub(super) fn publish_files(
     state: &mut State,
-    (event, step): (&EventRecord, u32),
+    event: &EventRecord,
+    step: u32,
     files: &[PublishedFile],
     starts_route: bool,
     naming: &mut Naming,
@@ -81,7 +82,7 @@ pub(super) fn publish_files(
             continue;
         }
         let source = file_at(state, event, wanted.position).ok_or(Rejection::ConditionFailed)?;
-        let placed = publish_one(state, event, &source, (wanted, starts_route), naming)?;
+        let placed = publish_one(state, event, &source, wanted, starts_route, naming)?;
         moved.push((source, placed));
         delivered.push(report);
     }
@@ -105,7 +106,8 @@ fn publish_one(
     state: &mut State,
     event: &EventRecord,
     source: &WorkFile,
-    (wanted, starts_route): (&PublishedFile, bool),
+    wanted: &PublishedFile,
+    starts_route: bool,
     naming: &mut Naming,
 ) -> Result<WorkFile, Rejection> {
     let PublishedFile { account, incarnation, path, replaces, .. } = wanted;
@@ -125,7 +127,7 @@ fn publish_one(
         let input = RouteInput::published(path, record.length, record.arrived_ms);
         let plan = routes::plan_route(state, account, &input, None, true)?;
         routes::check_plan(state, &plan)?;
-        let provenance = provenance_of(state, event, source.file.transfer, (account, &input))?;
+        let provenance = provenance_of(state, event, source.file.transfer, account, &input)?;
         state.header.last_transfer += 1;
         record.transfer = TransferId(state.header.last_transfer);
         let mut row = Box::new(transfer_of_receiver(state, event, &one, &record));
@@ -163,7 +165,8 @@ pub(super) fn provenance_of(
     state: &State,
     event: &EventRecord,
     transfer: TransferId,
-    (receiver, file): (&AccountName, &RouteInput<'_>),
+    receiver: &AccountName,
+    file: &RouteInput<'_>,
 ) -> Result<Provenance, Rejection> {
     let runs_before = |id: TransferId| state.transfer(id).map_or(&[][..], Transfer::publishing_runs);
     // A run that a published file has started may select other files, which continue the same chain.

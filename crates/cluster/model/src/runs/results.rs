@@ -58,7 +58,7 @@ pub(super) fn release_results(
         files.push(if has_work_area {
             result
         } else {
-            give_name(state, (WayIn::Step, Some(event)), result, None, false, naming)?
+            give_name(state, WayIn::Step, Some(event), result, None, false, naming)?
         });
     }
     if has_work_area {

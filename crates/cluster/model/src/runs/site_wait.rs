@@ -51,13 +51,14 @@ impl State {
 
 pub(crate) fn change_at_site(
     state: &mut State,
-    (event, step): (&EventRecord, u32),
+    event: &EventRecord,
+    step: u32,
     site: &IntegrationName,
     change: &SiteChange,
 ) {
     match *change {
-        SiteChange::Wait => mark(state, (event, step), site, None),
-        SiteChange::GiveUp { outage } => mark(state, (event, step), site, Some(outage)),
+        SiteChange::Wait => mark(state, event, step, site, None),
+        SiteChange::GiveUp { outage } => mark(state, event, step, site, Some(outage)),
         SiteChange::ClaimMail { outage, recipient } => {
             let known =
                 state.integrations.site_states().get(site).and_then(|row| row.outage.as_ref()?.mail_to(recipient));
@@ -71,7 +72,7 @@ pub(crate) fn change_at_site(
     }
 }
 
-fn mark(state: &mut State, (event, step): (&EventRecord, u32), site: &IntegrationName, gave_up_in: Option<u64>) {
+fn mark(state: &mut State, event: &EventRecord, step: u32, site: &IntegrationName, gave_up_in: Option<u64>) {
     let former = event.site_wait().filter(|wait| wait.site == *site && wait.step == step);
     let since_ms = former.map_or(state.header.clock_ms, |wait| wait.since_ms);
     let wait = SiteWait { site: site.clone(), step, since_ms, attempt: event.attempt, gave_up_in };

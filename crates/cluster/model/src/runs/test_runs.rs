@@ -30,7 +30,8 @@ impl State {
         account: &AccountName,
         subject: TestSubject,
         route: Arc<Route>,
-        (node, now_ms): (NodeId, u64),
+        node: NodeId,
+        now_ms: u64,
     ) -> Result<WorkItem, Rejection> {
         self.header.clock_ms = self.header.clock_ms.max(now_ms);
         self.bypasses_gate = true;

@@ -151,7 +151,7 @@ pub(super) fn conclude(
             results.push(if record_of(state, &one).is_some() {
                 one
             } else {
-                give_name(state, (WayIn::Step, Some(event)), one, record, false, naming)?
+                give_name(state, WayIn::Step, Some(event), one, record, false, naming)?
             });
         }
         kept.extend(results.iter().cloned());
@@ -208,7 +208,7 @@ fn move_original(
     state.contents.refer_to(blob);
     remove_name(state, &one);
     one.file.path = to.clone();
-    let moved = give_name(state, (WayIn::Step, Some(event)), one, Some(record), false, naming)?;
+    let moved = give_name(state, WayIn::Step, Some(event), one, Some(record), false, naming)?;
     contents::release_content(state, blob);
     Ok(moved)
 }

@@ -51,7 +51,8 @@ pub(crate) fn remove_name(state: &mut State, one: &WorkFile) {
 /// Makes a file visible under a name. If the name is taken and the existing file may not be replaced, a number is added to the name.
 pub(crate) fn give_name(
     state: &mut State,
-    (way, run): (WayIn, Option<&EventRecord>),
+    way: WayIn,
+    run: Option<&EventRecord>,
     mut one: WorkFile,
     original: Option<FileRecord>,
     replaces: bool,
@@ -76,7 +77,7 @@ pub(super) fn choose_name(
 ) -> Result<FileRecord, Rejection> {
     let FileSubject { blob, length, sha256, transfer, .. } = one.file;
     if !replaces {
-        one.file.path = files::unused_name(state, &mut naming.numbering, (&one.account, &one.file.path), blob)?;
+        one.file.path = files::unused_name(state, &mut naming.numbering, &one.account, &one.file.path, blob)?;
     }
     files::check_target_besides(state, &one.account, &one.file.path, length, 0)?;
     naming.owners.insert(state.owner_of(&one.account, one.file.path.as_str()));

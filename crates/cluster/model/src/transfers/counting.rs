@@ -132,13 +132,14 @@ pub(super) fn count_run(state: &mut State, account: &AccountName, transfer: Tran
 /// Counts the run's files at these positions as delivered to a site.
 pub(super) fn count_sent(state: &mut State, event: &EventRecord, positions: Range<u32>) {
     let volume = volume_of_run(state, event, positions);
-    count_delivery(state, (&event.account, event.created_ms), None, volume);
+    count_delivery(state, &event.account, event.created_ms, None, volume);
 }
 
 /// Counts a delivery by a run that `sender` started at `started_ms`. `target` is `None` for a site.
 pub(crate) fn count_delivery(
     state: &mut State,
-    (sender, started_ms): (&AccountName, u64),
+    sender: &AccountName,
+    started_ms: u64,
     target: Option<&AccountName>,
     volume: Volume,
 ) {

@@ -68,7 +68,9 @@ pub(crate) fn name_at_site(
     state: &mut State,
     event: &EventRecord,
     step: u32,
-    (site, first, paths): (&str, u32, &[FilePath]),
+    site: &str,
+    first: u32,
+    paths: &[FilePath],
 ) -> Result<(), Rejection> {
     let done = state.runs.step_progress(event.id, step).done;
     let mut names = Vec::new();
@@ -79,7 +81,7 @@ pub(crate) fn name_at_site(
         names.push((transfer, KnownName { path: path.clone(), place }));
     }
     send_names(state, event.id, names.into_iter());
-    crate::file_archive::note_outgoing(state, event, step, (site, first, paths));
+    crate::file_archive::note_outgoing(state, event, step, site, first, paths);
     Ok(())
 }
 

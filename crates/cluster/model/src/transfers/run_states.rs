@@ -77,7 +77,8 @@ pub(crate) fn other_transfers(state: &State, event: &EventRecord) -> Vec<Transfe
 pub(crate) fn spread_state(
     state: &mut State,
     id: EventId,
-    (transfer_state, change): (TransferState, TransferChange),
+    transfer_state: TransferState,
+    change: TransferChange,
     failure: Option<&str>,
 ) {
     crate::reconciliation::note_run_state(state, id, transfer_state, &change, failure);

@@ -157,7 +157,7 @@ pub(super) fn finish_upload(
     if wanted.is_some_and(|wanted| wanted != command.sha256) {
         return Err(UploadChecksum { actual: command.sha256 }.into());
     }
-    let target = files::check_file(state, &command, (WayIn::Resumable, &command.path), freed_bytes, is_part)?;
+    let target = files::check_file(state, &command, WayIn::Resumable, &command.path, freed_bytes, is_part)?;
     let carried = state.contents.carried().get(&blob).cloned();
     // The command does not describe the ciphertext, so an encrypted part's row must outlive the part.
     let is_encrypted = state.contents.key_of(state.contents.blob_of(blob)).is_some();

@@ -177,10 +177,10 @@ fn the_memory_of_guards_moves_in_both_directions() {
     for (error, correction) in [(DOUBT, confirmation()), (Command::Tick { now_ms: WRONG_MS }, SET_BACK)] {
         let mut state = guarded();
         apply(&mut state, [error]);
-        assert_eq!(judged(&mut state, ("a", "pay", 7), by_contents()), "");
+        assert_eq!(judged(&mut state, "a", "pay", 7, by_contents()), "");
         apply(&mut state, [correction]);
         passes(&mut state, DAY_MS - 1);
-        assert_ne!(judged(&mut state.clone(), ("a", "again", 7), by_contents()), "");
+        assert_ne!(judged(&mut state.clone(), "a", "again", 7, by_contents()), "");
         passes(&mut state, 1);
         assert_eq!(state.guards.usage().files, 0);
     }
@@ -217,10 +217,10 @@ fn a_failure_moves_to_the_month_of_its_new_date() {
 #[test]
 fn a_guard_forgets_nothing_while_the_time_may_be_ahead() {
     let mut state = guarded();
-    assert_eq!(judged(&mut state, ("a", "pay", 7), by_contents()), "");
+    assert_eq!(judged(&mut state, "a", "pay", 7, by_contents()), "");
     apply(&mut state, [Command::SetClockDoubt { doubt: Some(ClockDoubt::Ahead), now_ms: CREATED_MS }]);
     passes(&mut state, 2 * DAY_MS);
-    assert_ne!(judged(&mut state, ("a", "again", 7), by_contents()), "");
+    assert_ne!(judged(&mut state, "a", "again", 7, by_contents()), "");
 }
 
 #[test]
@@ -264,14 +264,14 @@ fn a_further_login_stays_younger_than_earlier_records_whose_dates_merge() {
 #[test]
 fn files_are_held_while_a_twin_may_have_expired_too_early() {
     let mut state = guarded();
-    assert_eq!(judged(&mut state, ("a", "pay", 7), by_contents()), "");
+    assert_eq!(judged(&mut state, "a", "pay", 7, by_contents()), "");
     apply(&mut state, [Command::Tick { now_ms: WRONG_MS }, SET_BACK]);
-    assert!(judged(&mut state.clone(), ("a", "again", 7), by_contents()).contains("time was ahead"));
+    assert!(judged(&mut state.clone(), "a", "again", 7, by_contents()).contains("time was ahead"));
 
     let mut trusted = state.clone();
     apply(&mut trusted, [recovery::trust_guards(&state, "test", RIGHT_MS).unwrap()]);
     passes(&mut state, DAY_MS);
     for mut state in [trusted, state] {
-        assert_eq!(judged(&mut state, ("a", "next", 8), by_contents()), "");
+        assert_eq!(judged(&mut state, "a", "next", 8, by_contents()), "");
     }
 }

@@ -191,7 +191,8 @@ impl Chooser<'_> {
     }
 }
 
-fn drawn(state: &State, (kind, picks): Draw, new: u128) -> Option<Command> {
+fn drawn(state: &State, draw: Draw, new: u128) -> Option<Command> {
+    let (kind, picks) = draw;
     let chooser = Chooser { state, picks, new };
     match kind {
         0..17 => chooser.of_names(kind),

@@ -91,7 +91,7 @@ fn decide(state: &mut State, event: EventId, check: GuardCheck) -> String {
 }
 
 /// Uploads a file, and runs it until it is delivered or held.
-pub(crate) fn judged(state: &mut State, (account, file, length): (&str, &str, u64), check: GuardCheck) -> String {
+pub(crate) fn judged(state: &mut State, account: &str, file: &str, length: u64, check: GuardCheck) -> String {
     upload(state, account, file, length);
     let event = next_event(state);
     let reason = decide(state, event, check);
@@ -124,12 +124,12 @@ fn a_duplicate_is_held_with_all_reasons_after_the_transfer_log_has_dropped_the_o
     let mut state = guarded();
     apply(&mut state, [set(parameter_names::MAX_TRANSFERS, 1)]);
     let check = || GuardCheck { compares_contents: true, compares_names: true, ..with_id("M1") };
-    assert_eq!(judged(&mut state, ("a", "in/pay.xml", 10), check()), "");
-    assert_eq!(judged(&mut state, ("a", "other.xml", 11), by_contents()), "");
+    assert_eq!(judged(&mut state, "a", "in/pay.xml", 10, check()), "");
+    assert_eq!(judged(&mut state, "a", "other.xml", 11, by_contents()), "");
     state = reloaded(&state);
     let objections = vec!["it is late".to_owned()];
     assert_eq!(
-        judged(&mut state, ("a", "PAY.xml", 10), GuardCheck { objections, ..check() }),
+        judged(&mut state, "a", "PAY.xml", 10, GuardCheck { objections, ..check() }),
         "it is late; PAY.xml has the same contents and name and id \"M1\" as pay.xml (transfer 1, passed 1970-01-01 00:16:40 UTC)"
     );
     assert!(!state.transfers.contains(&TransferId(1)));
@@ -140,10 +140,10 @@ fn a_duplicate_is_held_with_all_reasons_after_the_transfer_log_has_dropped_the_o
 #[test]
 fn a_rejection_forgets_nothing_and_the_file_that_passed_is_named_first() {
     let mut state = guarded();
-    judged(&mut state, ("a", "first", 10), by_contents());
-    judged(&mut state, ("a", "second", 10), by_contents());
+    judged(&mut state, "a", "first", 10, by_contents());
+    judged(&mut state, "a", "second", 10, by_contents());
     answer(&mut state, EventId(2), EventAction::Reject);
-    let reason = judged(&mut state, ("a", "third", 10), by_contents());
+    let reason = judged(&mut state, "a", "third", 10, by_contents());
     assert!(reason.starts_with("third has the same contents as first (transfer 1, passed"), "{reason}");
     assert!(reason.contains("second (transfer 2, held"), "{reason}");
 }
@@ -152,13 +152,13 @@ fn a_rejection_forgets_nothing_and_the_file_that_passed_is_named_first() {
 fn a_reason_tells_a_released_file_from_a_rejected_one() {
     let mut state = guarded();
     for file in ["first", "second"] {
-        judged(&mut state, ("a", file, 10), GuardCheck { objections: vec!["late".to_owned()], ..by_contents() });
+        judged(&mut state, "a", file, 10, GuardCheck { objections: vec!["late".to_owned()], ..by_contents() });
     }
     answer(&mut state, EventId(2), EventAction::Reject);
     answer(&mut state, EventId(1), EventAction::Release);
     let released = next_event(&mut state);
     ended(&mut state, released, WorkEnd::Done);
-    let reason = judged(&mut state, ("a", "third", 10), by_contents());
+    let reason = judged(&mut state, "a", "third", 10, by_contents());
     assert!(reason.contains("then released), second (") && reason.ends_with("then rejected)"), "{reason}");
     assert_eq!(state.runs.hold(EventId(3)).unwrap().earlier, Some(TransferId(1)));
 }
@@ -186,8 +186,8 @@ fn a_retry_passes_but_a_resubmission_is_held() {
 #[test]
 fn a_resubmitted_rejection_names_only_other_files_as_duplicates() {
     let mut state = guarded();
-    judged(&mut state, ("a", "first", 10), by_contents());
-    judged(&mut state, ("a", "second", 10), by_contents());
+    judged(&mut state, "a", "first", 10, by_contents());
+    judged(&mut state, "a", "second", 10, by_contents());
     answer(&mut state, EventId(2), EventAction::Reject);
     apply(&mut state, [resubmit(2)]);
     let again = next_event(&mut state);
@@ -204,7 +204,7 @@ fn files_in_another_memory_are_found_although_both_are_in_use() {
     let mut state = guarded();
     for (account, memory) in [("a", "old"), ("b", "new")] {
         let check = GuardCheck { shared_memory: Some(memory.to_owned()), ..by_contents() };
-        assert_eq!(judged(&mut state, (account, "pay", 10), check), "");
+        assert_eq!(judged(&mut state, account, "pay", 10, check), "");
     }
 
     let has_files_outside = |memory: GuardMemory| state.guards.has_files_outside(&name("a"), &memory);
@@ -218,13 +218,13 @@ fn a_memory_is_the_accounts_own_unless_it_is_shared_and_outlasts_the_account() {
     let mut state = guarded();
     let shared = || GuardCheck { shared_memory: Some("a".to_owned()), ..by_contents() };
     for (account, check) in [("a", by_contents()), ("b", by_contents()), ("b", shared())] {
-        assert_eq!(judged(&mut state, (account, "pay", 10), check), "");
+        assert_eq!(judged(&mut state, account, "pay", 10, check), "");
     }
-    assert!(judged(&mut state, ("a", "pay", 10), shared()).contains("as pay of b (transfer 3,"));
+    assert!(judged(&mut state, "a", "pay", 10, shared()).contains("as pay of b (transfer 3,"));
     apply(&mut state, [Command::Files(RemoveFile { account: name("b"), path: path("pay"), expected: None })]);
     apply(&mut state, [Command::Partners(RemoveAccount { name: name("b") }), account("b")]);
     apply(&mut state, [route("b", "file.received", steps())]);
-    assert!(judged(&mut state, ("b", "pay", 10), by_contents()).contains("as a removed account's file (transfer 2,"));
+    assert!(judged(&mut state, "b", "pay", 10, by_contents()).contains("as a removed account's file (transfer 2,"));
 }
 
 #[test]
@@ -242,18 +242,18 @@ fn the_files_of_one_run_are_compared_with_each_other_and_sorted_by_number() {
 #[test]
 fn a_file_counts_for_its_period_and_is_then_forgotten() {
     let mut state = guarded();
-    judged(&mut state, ("a", "pay", 10), by_contents());
+    judged(&mut state, "a", "pay", 10, by_contents());
     passes(&mut state, DAY_MS - 1);
     // A step with a shorter period ignores the first file, and does not hide its own behind it.
     let hourly = || GuardCheck { period_ms: 3_600_000, ..by_contents() };
-    assert_eq!(judged(&mut state, ("a", "again", 10), hourly()), "");
-    assert!(judged(&mut state, ("a", "third", 10), hourly()).contains("as again ("));
-    assert!(judged(&mut state, ("a", "fourth", 10), by_contents()).contains("pay (transfer 1"));
+    assert_eq!(judged(&mut state, "a", "again", 10, hourly()), "");
+    assert!(judged(&mut state, "a", "third", 10, hourly()).contains("as again ("));
+    assert!(judged(&mut state, "a", "fourth", 10, by_contents()).contains("pay (transfer 1"));
     passes(&mut state, 1);
     assert_eq!(state.guards.usage().files, 3);
     passes(&mut state, DAY_MS);
     assert_eq!((state.guards.usage().files, state.guards.memories().count()), (0, 0));
-    assert_eq!(judged(&mut state, ("a", "pay", 10), by_contents()), "");
+    assert_eq!(judged(&mut state, "a", "pay", 10, by_contents()), "");
 }
 
 #[test]
@@ -261,10 +261,10 @@ fn a_full_memory_holds_new_files_and_forgets_none() {
     let mut state = guarded();
     apply(&mut state, [set("Guards.maxEntriesPerAccount", 2), set("Guards.maxEntries", 3)]);
     for (account, length) in [("a", 1), ("a", 2), ("b", 1)] {
-        assert_eq!(judged(&mut state, (account, "pay", length), by_contents()), "");
+        assert_eq!(judged(&mut state, account, "pay", length, by_contents()), "");
     }
-    assert!(judged(&mut state, ("b", "pay", 2), by_contents()).contains("raise Guards.maxEntries,"));
-    let reason = judged(&mut state, ("a", "pay", 1), by_contents());
+    assert!(judged(&mut state, "b", "pay", 2, by_contents()).contains("raise Guards.maxEntries,"));
+    let reason = judged(&mut state, "a", "pay", 1, by_contents());
     assert!(reason.contains("raise Guards.maxEntriesPerAccount, and release the file to have it checked"), "{reason}");
     assert_eq!(state.guards.usage().files, 3);
 }
@@ -274,7 +274,7 @@ fn the_usual_size_follows_only_the_files_that_pass() {
     let mut state = guarded();
     let files = vec![GuardedFile { series: Some(String::new()), ..GuardedFile::default() }];
     let mut sized = |length| {
-        judged(&mut state, ("a", "pay", length), GuardCheck { size_factor: Some(3), files: files.clone(), ..plain() })
+        judged(&mut state, "a", "pay", length, GuardCheck { size_factor: Some(3), files: files.clone(), ..plain() })
     };
     assert_eq!([100, 9, 100, 110, 90, 300, 34].map(&mut sized).concat(), "");
     for _ in 0..12 {
@@ -282,14 +282,14 @@ fn the_usual_size_follows_only_the_files_that_pass() {
     }
     assert!(sized(301).contains("usual") && sized(1).contains("usual"));
     apply(&mut state, [attributed("password", &set_series("a", None, Some(30)))]);
-    assert_eq!(judged(&mut state, ("a", "pay", 33), GuardCheck { size_factor: Some(3), files, ..plain() }), "");
+    assert_eq!(judged(&mut state, "a", "pay", 33, GuardCheck { size_factor: Some(3), files, ..plain() }), "");
 }
 
 #[test]
 fn an_operator_continues_a_sequence_that_the_partner_has_restarted() {
     let mut state = guarded();
     let numbers = NumberRange { first: None, last: Some(9999) };
-    let send = |state: &mut State, number| judged(state, ("a", "pay", 1), GuardCheck { numbers, ..numbered(number) });
+    let send = |state: &mut State, number| judged(state, "a", "pay", 1, GuardCheck { numbers, ..numbered(number) });
     assert_eq!(send(&mut state, 41), "");
     assert_eq!(send(&mut state, 44), "pay has the number 44, but 42 to 43 are missing");
     assert_eq!(send(&mut state, 42), "");
@@ -442,54 +442,54 @@ fn the_first_report_of_a_daily_series_says_how_to_notice_a_missing_last_file() {
 fn a_new_account_inherits_neither_names_nor_numbers() {
     let mut state = guarded();
     let check = || GuardCheck { compares_names: true, ..numbered(5) };
-    assert_eq!(judged(&mut state, ("b", "pay", 10), check()), "");
+    assert_eq!(judged(&mut state, "b", "pay", 10, check()), "");
     apply(&mut state, [Command::Files(RemoveFile { account: name("b"), path: path("pay"), expected: None })]);
     apply(&mut state, [Command::Partners(RemoveAccount { name: name("b") }), account("b")]);
     apply(&mut state, [route("b", "file.received", steps())]);
-    assert_eq!(judged(&mut state, ("b", "pay", 11), check()), "");
-    assert!(judged(&mut state, ("b", "pay", 12), check()).contains("same name as pay (transfer 2,"));
+    assert_eq!(judged(&mut state, "b", "pay", 11, check()), "");
+    assert!(judged(&mut state, "b", "pay", 12, check()).contains("same name as pay (transfer 2,"));
 }
 
 #[test]
 fn an_erasure_of_records_takes_the_names_but_still_holds_a_repetition() {
     let mut state = guarded();
     for account in ["a", "b"] {
-        assert_eq!(judged(&mut state, (account, "salaries", 10), by_contents()), "");
+        assert_eq!(judged(&mut state, account, "salaries", 10, by_contents()), "");
     }
     apply(&mut state, [EraseRecords { account: name("a"), before_ms: None, now_ms: CREATED_MS }.into()]);
     while flotilla_model::history::can_advance_erasures(&state) {
         apply(&mut state, [AdvanceErasures { now_ms: CREATED_MS }.into()]);
         state = reloaded(&state);
     }
-    assert!(judged(&mut state, ("a", "again", 10), by_contents()).contains("as an erased file ("));
-    assert!(judged(&mut state, ("b", "again", 10), by_contents()).contains("as salaries ("));
+    assert!(judged(&mut state, "a", "again", 10, by_contents()).contains("as an erased file ("));
+    assert!(judged(&mut state, "b", "again", 10, by_contents()).contains("as salaries ("));
 }
 
 #[test]
 fn a_duplicate_is_held_after_a_change_of_memory() {
     let mut state = guarded();
     let former = GuardCheck { shared_memory: Some("old".to_owned()), ..with_id("M1") };
-    assert_eq!(judged(&mut state, ("a", "pay", 10), former), "");
-    assert_eq!(judged(&mut state, ("a", "other", 11), with_id("M2")), "");
-    assert!(judged(&mut state, ("a", "again", 12), with_id("M1")).starts_with("again repeats pay (transfer 1,"));
+    assert_eq!(judged(&mut state, "a", "pay", 10, former), "");
+    assert_eq!(judged(&mut state, "a", "other", 11, with_id("M2")), "");
+    assert!(judged(&mut state, "a", "again", 12, with_id("M1")).starts_with("again repeats pay (transfer 1,"));
 }
 
 #[test]
 fn another_senders_duplicate_is_held_after_a_shared_memory_is_renamed() {
     let shared = |memory: &str| GuardCheck { shared_memory: Some(memory.to_owned()), ..by_contents() };
     let mut state = guarded();
-    assert_eq!(judged(&mut state, ("b", "pay", 10), shared("old")), "");
+    assert_eq!(judged(&mut state, "b", "pay", 10, shared("old")), "");
 
     let guard = Step::Action { kind: ActionKind::Guard, settings: r#"{"type":"guard","memory":"new"}"#.to_owned() };
     apply(&mut state, [route("b", "file.received", vec![guard, action(ActionKind::Send)])]);
-    assert!(judged(&mut state, ("a", "pay", 10), shared("new")).contains("another account's file"));
+    assert!(judged(&mut state, "a", "pay", 10, shared("new")).contains("another account's file"));
 }
 
 #[test]
 fn an_account_without_files_is_warned_when_it_leaves_a_shared_memory() {
     let mut before = guarded();
     let check = GuardCheck { shared_memory: Some("all".to_owned()), ..by_contents() };
-    assert_eq!(judged(&mut before, ("b", "pay", 10), check), "");
+    assert_eq!(judged(&mut before, "b", "pay", 10, check), "");
     let guard = Step::Action { kind: ActionKind::Guard, settings: r#"{"type":"guard","memory":"all"}"#.to_owned() };
     apply(&mut before, [route("a", "file.received", vec![guard, action(ActionKind::Send)])]);
 

@@ -321,9 +321,9 @@ fn a_guard_holds_the_repetition_of_an_imported_file_that_is_gone() {
     let removal = changed("a", vec![ImportChange::Remove { path: path("in/old") }]);
     apply(&mut state, [begin_import("a"), imported("a", "in/old", 70), removal]);
     state = crate::limits::reloaded(&state);
-    assert_eq!(judged(&mut state, ("b", "pay", 70), by_contents()), "");
-    assert_eq!(judged(&mut state, ("a", "other", 71), by_contents()), "");
-    let reason = judged(&mut state, ("a", "pay", 70), by_contents());
+    assert_eq!(judged(&mut state, "b", "pay", 70, by_contents()), "");
+    assert_eq!(judged(&mut state, "a", "other", 71, by_contents()), "");
+    let reason = judged(&mut state, "a", "pay", 70, by_contents());
     assert!(reason.starts_with("pay has the same contents as old (imported 1970-"), "{reason}");
 }
 
@@ -338,7 +338,7 @@ fn the_upgrade_shows_earlier_imports_to_a_later_guard() {
     let upgrade = state.use_formats(Release::newest(), "test", CREATED_MS);
     apply(&mut state, [upgrade, route("a", "file.received", vec![action(ActionKind::Guard)])]);
     assert!(!guards::awaits_imports(&state, &by_contents()));
-    let reason = judged(&mut state, ("a", "pay", 79), by_contents());
+    let reason = judged(&mut state, "a", "pay", 79, by_contents());
     assert!(reason.starts_with("pay has the same contents as 79 (imported"), "{reason}");
 }
 
@@ -385,7 +385,7 @@ fn an_encrypted_namesake_of_an_import_is_held_once() {
     let asking = ParameterChange { name, node: None, value: Some("ask".to_owned()), expected_version: None };
     apply(&mut state, [Command::set_parameter(asking, String::new(), CREATED_MS)]);
     apply(&mut state, [begin_import("a"), imported("a", "in/pay.pgp", 70)]);
-    assert_eq!(judged(&mut state, ("a", "other.pgp", 71), by_contents()), "");
-    assert!(judged(&mut state, ("a", "pay.pgp", 72), by_contents()).contains("encrypted again"));
-    assert_eq!(judged(&mut state, ("a", "next/pay.pgp", 73), by_contents()), "");
+    assert_eq!(judged(&mut state, "a", "other.pgp", 71, by_contents()), "");
+    assert!(judged(&mut state, "a", "pay.pgp", 72, by_contents()).contains("encrypted again"));
+    assert_eq!(judged(&mut state, "a", "next/pay.pgp", 73, by_contents()), "");
 }

@@ -104,7 +104,7 @@ fn a_failed_event_and_an_old_version_do_not_mean_a_later_account() {
     ended(&mut state, event, failed());
     let (owner, old) = (name("a"), state.queue.events().get(&event).unwrap().clone());
     let is_later = |state: &State, route: &Route| {
-        configuration::is_later_account(state, &name("b"), (Some(&owner), route), old.created_ms)
+        configuration::is_later_account(state, &name("b"), Some(&owner), route, old.created_ms)
     };
     apply(&mut state, [save(vec![Step::CHECKSUM]), account("b")]);
     assert!(!is_later(&state, &old.route), "a change does not make it another account");

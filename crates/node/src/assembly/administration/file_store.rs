@@ -106,7 +106,7 @@ impl FileStore for AdministratorsFiles {
                 }))
             };
             let store = |pieces: ContentStream| {
-                store_for_administrator(&self.partners, blob, (order.length, order.sha256), pieces, command)
+                store_for_administrator(&self.partners, blob, order.length, order.sha256, pieces, command)
             };
             let scanner = flotilla_model::partners::scanner_of(&self.partners.state(), &order.account).cloned();
             // Other files have a transfer, whose event scans them.

@@ -223,7 +223,7 @@ impl Caller {
         let operation = operation.normalised(&state, &self.account)?;
         self.rights(&state)?.check(&operation)?;
         contents::check(&state, &self.account, &operation)?;
-        contents::check_routable(&state, (&self.account, self.client.protocol), &operation)?;
+        contents::check_routable(&state, &self.account, self.client.protocol, &operation)?;
         locks::check(&state, &self.account, &operation, &self.locks)?;
         Ok(Permit::new(self, operation, state))
     }

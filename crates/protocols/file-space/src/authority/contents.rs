@@ -108,7 +108,8 @@ fn check_stays(state: &State, account: &AccountName, operation: &Operation) -> R
 /// AS2 gets only that check: its path may have got a number, and a message is read to its end anyway.
 pub(super) fn check_routable(
     state: &State,
-    (account, protocol): (&AccountName, Protocol),
+    account: &AccountName,
+    protocol: Protocol,
     operation: &Operation,
 ) -> Result<(), Problem> {
     match operation {

@@ -54,7 +54,7 @@ impl GuestProof {
                 links::check_download(state, account, &link.maker, &one.file)
             }
             (Operation::Write { path, length }, _, Some(request)) => {
-                links::check_upload(state, account, (&link.maker, request), (path, *length))
+                links::check_upload(state, account, &link.maker, request, path, *length)
             }
             _ => Err(LinkRefusal::Over),
         }
@@ -93,7 +93,8 @@ impl Caller {
     pub fn of_guest(
         partners: &Arc<Partners>,
         state: &State,
-        (id, session): (GrantId, LoginSessionId),
+        id: GrantId,
+        session: LoginSessionId,
         position: Option<usize>,
         address: IpAddr,
     ) -> Result<Self, Problem> {

@@ -60,7 +60,7 @@ pub async fn rescue(partners: &Partners, remains: PartialCopy) {
         };
         let mut stored = partners.files.upload(request, chunks).await?;
         let expires_ms = expires_ms(partners);
-        let append = |stored: &StoredBlob| part(&account, (id, 0), blob, stored, expires_ms);
+        let append = |stored: &StoredBlob| part(&account, id, 0, blob, stored, expires_ms);
         record(partners, None, blob, &mut stored, append).await
     };
     match stored.await {

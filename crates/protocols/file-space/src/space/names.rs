@@ -166,6 +166,6 @@ impl Permit {
 
     pub(crate) fn record(&self, kind: ActivityKind, target: Option<&str>) {
         let caller = self.caller();
-        caller.partners.activity.changed(caller, kind, (self.path(), target));
+        caller.partners.activity.changed(caller, kind, self.path(), target);
     }
 }

@@ -60,14 +60,15 @@ impl Permit {
     /// Records stored bytes as the part that begins at `offset`. Returns the upload's new expiry time.
     pub async fn add_part(
         &self,
-        (id, offset): (UploadId, u64),
+        id: UploadId,
+        offset: u64,
         blob: BlobId,
         stored: &mut StoredBlob,
     ) -> Result<u64, Problem> {
         self.check_upload()?;
         let partners = &self.caller().partners;
         let expires_ms = expires_ms(partners);
-        let command = |stored: &StoredBlob| part(self.account(), (id, offset), blob, stored, expires_ms);
+        let command = |stored: &StoredBlob| part(self.account(), id, offset, blob, stored, expires_ms);
         record(partners, Some(self), blob, stored, command).await?;
         Ok(expires_ms)
     }
@@ -80,7 +81,8 @@ impl Permit {
 
 pub(crate) fn part(
     account: &AccountName,
-    (id, offset): (UploadId, u64),
+    id: UploadId,
+    offset: u64,
     blob: BlobId,
     stored: &StoredBlob,
     expires_ms: u64,

@@ -197,7 +197,8 @@ where
 pub async fn store_for_administrator<S, E>(
     partners: &Partners,
     blob: BlobId,
-    (length, sha256): (u64, Option<Sha256>),
+    length: u64,
+    sha256: Option<Sha256>,
     bytes: S,
     command: impl Fn(&StoredBlob) -> Command,
 ) -> Result<(StoredBlob, Committed), Problem>

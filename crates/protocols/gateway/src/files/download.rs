@@ -49,7 +49,7 @@ async fn file(
         Entry::File(record) => FileRecord::clone(record),
         Entry::Folder(_) => return Ok(moved_to_folder(permit.path())),
     };
-    send(context, head, &permit, (path, &record)).await
+    send(context, head, &permit, path, &record).await
 }
 
 /// Sends a file, or a range of it. A guest gets only attachments without a type, which no browser displays.
@@ -57,7 +57,8 @@ pub(crate) async fn send(
     context: &Context,
     head: RequestHead<'_>,
     permit: &flotilla_file_space::Permit,
-    (path, record): (&FilePath, &FileRecord),
+    path: &FilePath,
+    record: &FileRecord,
 ) -> Result<HttpResponse, Problem> {
     let (caller, conditions) = (permit.caller(), Conditions::parse(head.headers)?);
     match conditions.check_read(record) {

@@ -58,17 +58,17 @@ pub(crate) async fn handle(
     let target = LinkTarget::parse(rest).ok_or(LinkRefusal::Over)?;
     let position = if let LinkTarget::File(position) = target { Some(position) } else { None };
     let (state, grant) = (&guest.state, guest.grant());
-    let caller = Caller::of_guest(&context.partners, state, (guest.id, guest.session), position, head.address())?;
+    let caller = Caller::of_guest(&context.partners, state, guest.id, guest.session, position, head.address())?;
     match (target, head.method.as_str()) {
-        (LinkTarget::Page, "GET" | "HEAD") => show(context, head, (&guest, state.as_ref()), None),
+        (LinkTarget::Page, "GET" | "HEAD") => show(context, head, &guest, state.as_ref(), None),
         (LinkTarget::Page, "POST") => {
             guest.state.release();
-            upload::receive(context, head, (&guest, &caller), payload).await
+            upload::receive(context, head, &guest, &caller, payload).await
         }
         (LinkTarget::File(position), "GET" | "HEAD") => {
             let linked = grant.link().and_then(|link| link.files().get(position)).ok_or(LinkRefusal::Over)?;
             let permit = caller.authorise(Arc::clone(state), Operation::Read(linked.file.path.to_string()))?;
-            files::send(context, head, &permit, (&linked.file.path, &record_of(grant, &linked.file))).await
+            files::send(context, head, &permit, &linked.file.path, &record_of(grant, &linked.file)).await
         }
         _ => Err(LinkRefusal::Over.into()),
     }
@@ -94,7 +94,8 @@ fn record_of(grant: &Grant, file: &FileSubject) -> FileRecord {
 fn show(
     context: &Context,
     head: RequestHead<'_>,
-    (guest, state): (&Guest, &State),
+    guest: &Guest,
+    state: &State,
     refusal: Option<(StatusCode, String)>,
 ) -> Result<HttpResponse, Problem> {
     let grant = state.grants.get(&guest.id).ok_or(LinkRefusal::Over)?;

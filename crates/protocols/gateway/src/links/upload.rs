@@ -27,7 +27,8 @@ use crate::request::head::{RequestHead, text};
 pub(super) async fn receive(
     context: &Context,
     head: RequestHead<'_>,
-    (guest, caller): (&Guest, &Caller),
+    guest: &Guest,
+    caller: &Caller,
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
     let content_type = text(head.headers, header::CONTENT_TYPE.as_str())?.unwrap_or_default();
@@ -41,14 +42,14 @@ pub(super) async fn receive(
     while let Some(field) = fields.next().await? {
         let name = field.file_name().filter(|name| field.name() == Some("file") && !name.is_empty());
         let name = name.ok_or_else(|| bad("a field has no file"))?.to_owned();
-        match store(context, head, (guest.id, caller), &name, field).await {
+        match store(context, head, guest.id, caller, &name, field).await {
             Ok(()) => stored += 1,
             Err(problem) if problem.is_of(&codes::LINK_UNAVAILABLE) => return Err(problem),
             Err(problem) => {
                 let state = context.state();
                 let language = language::of(&state, head);
                 let refusal = (problem.code().status, in_words(language, &name, stored, &problem));
-                return show(context, head, (guest, state.as_ref()), Some(refusal));
+                return show(context, head, guest, state.as_ref(), Some(refusal));
             }
         }
     }
@@ -61,7 +62,8 @@ pub(super) async fn receive(
 async fn store(
     context: &Context,
     head: RequestHead<'_>,
-    (grant, caller): (GrantId, &Caller),
+    grant: GrantId,
+    caller: &Caller,
     name: &str,
     field: Field<'_>,
 ) -> Result<(), Problem> {

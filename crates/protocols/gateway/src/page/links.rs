@@ -158,7 +158,7 @@ pub(super) async fn change(
         let state = context.latest_or_refuse().await?;
         let own = state.grants.get(&id).and_then(|grant| visible(&session, grant));
         own.ok_or_else(|| Problem::new(&codes::NOT_FOUND, "there is no such link"))?;
-        propose(context, head, (&session, language), GrantCommand::RevokeGrant { id }).await?;
+        propose(context, head, &session, language, GrantCommand::RevokeGrant { id }).await?;
         return Ok(see_other(&format!("{LINKS}?notice=link-revoked")));
     }
     let folder = values("folder").next().cloned().unwrap_or_default();
@@ -173,7 +173,7 @@ pub(super) async fn change(
         folder,
     };
     let result = match values("to").next() {
-        Some(_) => make(context, head, (&session, language), &draft).await.map(|()| true),
+        Some(_) => make(context, head, &session, language, &draft).await.map(|()| true),
         None => subject_of_files(&session, language, &draft.paths).await.map(|_| false),
     };
     Ok(match result {
@@ -201,7 +201,8 @@ async fn subject_of_files(session: &Session, language: Language, paths: &[String
 async fn make(
     context: &Context,
     head: RequestHead<'_>,
-    (session, language): (&Session, Language),
+    session: &Session,
+    language: Language,
     draft: &LinkDraft,
 ) -> Result<(), Problem> {
     let state = &*session.state;
@@ -242,14 +243,15 @@ async fn make(
     {
         return Err(refusal(language, LinkRefusal::Folder.into()));
     }
-    propose(context, head, (session, language), GrantCommand::AddLink(Box::new(new))).await
+    propose(context, head, session, language, GrantCommand::AddLink(Box::new(new))).await
 }
 
 /// The audit log records the change under the login's name.
 async fn propose(
     context: &Context,
     head: RequestHead<'_>,
-    (session, language): (&Session, Language),
+    session: &Session,
+    language: Language,
     command: GrantCommand,
 ) -> Result<(), Problem> {
     let remote = head.peer.map(|peer| peer.to_string()).unwrap_or_default();

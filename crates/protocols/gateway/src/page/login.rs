@@ -150,7 +150,7 @@ async fn open(
         context.activity.code_expected(&state, &account, head.client());
         return second_factor::ask(context, head, &state, account, &credentials.name, next).await;
     }
-    let cookie = open_session(context, head, (account, Some(&credentials.name)), None, &state).await?;
+    let cookie = open_session(context, head, account, Some(&credentials.name), None, &state).await?;
     let mut answer = see_other(local(next));
     answer.headers_mut().insert(header::SET_COOKIE, header::HeaderValue::from_str(&cookie).map_err(internal)?);
     Ok(answer)
@@ -161,7 +161,8 @@ async fn open(
 pub(super) async fn open_session(
     context: &Context,
     head: RequestHead<'_>,
-    (account, sent_name): (AccountName, Option<&str>),
+    account: AccountName,
+    sent_name: Option<&str>,
     latest_end_ms: Option<u64>,
     state: &State,
 ) -> Result<String, Problem> {

@@ -95,7 +95,7 @@ impl Offer {
                 };
                 *entries_left = left;
                 match entry.file() {
-                    Some(file) if may_read && origins.is_for_partner(file) => offer.add(origins, (&folder, name), file),
+                    Some(file) if may_read && origins.is_for_partner(file) => offer.add(origins, &folder, name, file),
                     Some(_) => {}
                     None => folders.extend(Some(below(&folder, name)).filter(|path| !others.contains(path))),
                 }
@@ -104,7 +104,7 @@ impl Offer {
         offer
     }
 
-    fn add(&mut self, origins: Origins<'_>, (folder, name): (&str, &str), file: &FileRecord) {
+    fn add(&mut self, origins: Origins<'_>, folder: &str, name: &str, file: &FileRecord) {
         let is_new = origins.is_new(file);
         self.new += usize::from(is_new);
         let rank = Reverse((is_new, file.arrived_ms));

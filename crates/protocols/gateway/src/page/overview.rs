@@ -102,7 +102,7 @@ impl Overview {
         let (mut sending, mut collecting): (Vec<_>, Vec<_>) = cards.into_iter().partition(|card| card.can_send);
         let mut refused_logins = Vec::new();
         if path.is_empty() {
-            refused_logins = refused_logins::recent(records, &viewer.login, *language, (&viewer.address, *now_ms));
+            refused_logins = refused_logins::recent(records, &viewer.login, *language, &viewer.address, *now_ms);
             let offer = Some(Offer::of(state, login, "", &paths, &mut entries_left))
                 .filter(|offer| offer.new > 0 || offer.is_cut);
             let title = language.text("overview.for-you").to_string();
@@ -112,7 +112,7 @@ impl Overview {
         if !here.title.is_empty() || !here.names.is_empty() || here.needs_key || !here.deadlines.is_empty() {
             sending.insert(0, here);
         }
-        let (sent, lacks_records) = sent_lines(records, &viewer.login, *language, (path, *now_ms));
+        let (sent, lacks_records) = sent_lines(records, &viewer.login, *language, path, *now_ms);
         Self { refused_logins, sending, collecting, sent, lacks_records, names }
     }
 

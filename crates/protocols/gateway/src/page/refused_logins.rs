@@ -60,7 +60,8 @@ pub(super) fn recent(
     records: Records<'_>,
     login: &AccountName,
     language: Language,
-    (address, now_ms): (&str, u64),
+    address: &str,
+    now_ms: u64,
 ) -> Vec<RefusedLogin> {
     let mut lines: Vec<RefusedLogin> = Vec::new();
     for row in flotilla_receipts::refused_logins(records, login, now_ms.saturating_sub(RECENT_MS)) {

@@ -135,7 +135,7 @@ pub(super) async fn check(context: &Context, head: RequestHead<'_>, payload: Pay
             return show(context, head, &state, &half, Some(error)).await;
         }
     }
-    let cookie = open_session(context, head, (half.account.clone(), half.sent_name.as_deref()), None, &state).await?;
+    let cookie = open_session(context, head, half.account.clone(), half.sent_name.as_deref(), None, &state).await?;
     let mut answer = see_other(local(&half.next));
     if let Some(new) = factor.filter(|factor| !factor.is_confirmed()) {
         answer = match renew_recovery_codes(context, &half.account, head.client(), new).await {

@@ -119,7 +119,7 @@ async fn finish(
     let arrival = arrival.inspect_err(|error| record(error.name(), &error.to_string())).map_err(problem_of)?;
     let admitted = admit(context, head, &arrival.name).await;
     let state = admitted.inspect_err(|problem| record(Some(arrival.name.as_str()), problem.detail()))?;
-    let cookie = open_session(context, head, (arrival.name, None), arrival.session_end_ms, &state).await?;
+    let cookie = open_session(context, head, arrival.name, None, arrival.session_end_ms, &state).await?;
     let mut answer = forward(context, head, "login.logged-in", local(&arrival.next));
     set(&mut answer, &[cookie])?;
     set(&mut answer, &arrival.cookies)?;

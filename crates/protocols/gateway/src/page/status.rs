@@ -140,7 +140,8 @@ pub(super) fn sent_lines(
     records: Records<'_>,
     login: &AccountName,
     language: Language,
-    (folder, now_ms): (&str, u64),
+    folder: &str,
+    now_ms: u64,
 ) -> (Vec<SentLine>, bool) {
     let state = records.state;
     let may = |right: Right, path: &str| state.login(login).is_some_and(|own| own.allows(right, folder_of(path)));
@@ -150,7 +151,7 @@ pub(super) fn sent_lines(
         let is_listed = may(Right::List, &file.path) && (is_own || !state.contents.is_held(file.contents));
         is_within(&file.path, folder) && (is_listed || (is_own && may(Right::Write, &file.path)))
     };
-    let (stored, is_incomplete) = SentFile::newest(records, login, (folder, SENT_MAX), is_visible);
+    let (stored, is_incomplete) = SentFile::newest(records, login, folder, SENT_MAX, is_visible);
     let stored = stored.into_iter().map(|file| SentLine {
         status: Status::of(language, &file.status),
         at_ms: file.stored_ms,

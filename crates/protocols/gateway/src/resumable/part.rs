@@ -132,7 +132,7 @@ impl Part {
             self.discard_empty(blob, &stored.nodes).await;
             return Ok(());
         }
-        let expires_ms = self.permit.add_part((self.id, offset), blob, &mut stored).await?;
+        let expires_ms = self.permit.add_part(self.id, offset, blob, &mut stored).await?;
         add(&context.metrics.upload_parts, 1);
         *progress = Progress { offset: offset + stored.length, expires_ms };
         if broken.is_broken() {

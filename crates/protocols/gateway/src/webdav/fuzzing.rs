@@ -19,7 +19,7 @@ pub fn repeat_elements(body: &str) -> Option<String> {
     let mut answer = FIRST.to_owned();
     let nodes = || document.root_element().children().filter(|node| node.is_element());
     for ((namespace, name), node) in names_of(nodes()).ok()?.iter().zip(nodes()) {
-        element(&mut answer, (namespace, name), &contents(node, VALUE_BYTES_MAX)?);
+        element(&mut answer, namespace, name, &contents(node, VALUE_BYTES_MAX)?);
     }
     Some(answer + LAST)
 }

@@ -119,11 +119,11 @@ impl Resource<'_> {
                 let is_named = *wanted == RequestedProperties::Names;
                 for name in LIVE.iter().filter(|name| is_named || !ASKED_FOR.contains(name)) {
                     if let Some(value) = self.live(name) {
-                        element(&mut found, (DAV, name), if is_named { "" } else { &value });
+                        element(&mut found, DAV, name, if is_named { "" } else { &value });
                     }
                 }
                 for (namespace, name, value) in self.notes() {
-                    element(&mut found, (namespace, name), if is_named { "" } else { value });
+                    element(&mut found, namespace, name, if is_named { "" } else { value });
                 }
             }
             RequestedProperties::Listed(names) => {
@@ -131,8 +131,8 @@ impl Resource<'_> {
                     let note = || self.stored()?.get(&format!("{{{namespace}}}{name}")).cloned();
                     let live = if namespace == DAV { self.live(name) } else { None };
                     match live.or_else(note) {
-                        Some(value) => element(&mut found, (namespace, name), &value),
-                        None => element(&mut missing, (namespace, name), ""),
+                        Some(value) => element(&mut found, namespace, name, &value),
+                        None => element(&mut missing, namespace, name, ""),
                     }
                 }
             }
@@ -152,7 +152,7 @@ impl Resource<'_> {
 const SUPPORTED_LOCKS: &str = "<D:lockentry><D:lockscope><D:exclusive/></D:lockscope><D:locktype><D:write/></D:locktype></D:lockentry>\
      <D:lockentry><D:lockscope><D:shared/></D:lockscope><D:locktype><D:write/></D:locktype></D:lockentry>";
 
-pub(super) fn element(text: &mut String, (namespace, name): (&str, &str), value: &str) {
+pub(super) fn element(text: &mut String, namespace: &str, name: &str, value: &str) {
     let _ = match (namespace, value) {
         (DAV, "") => write!(text, "<D:{name}/>"),
         (DAV, value) => write!(text, "<D:{name}>{value}</D:{name}>"),

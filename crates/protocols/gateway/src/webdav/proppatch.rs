@@ -43,7 +43,7 @@ where
     text.push_str(&format!("<D:response><D:href>/files/{}{slash}</D:href>", encode(permit.path())));
     let names = |changes: &[&PropertyUpdate]| {
         let mut text = String::new();
-        changes.iter().for_each(|((namespace, name), _)| element(&mut text, (namespace, name), ""));
+        changes.iter().for_each(|((namespace, name), _)| element(&mut text, namespace, name, ""));
         text
     };
     if refused.is_empty() {

@@ -51,7 +51,7 @@ pub(super) async fn run(command: CertificateCommand, format: Format) -> Result<(
         }
         C::Import { key_store, file, alias, password, no_password, replace } => {
             let contents = read_file(&file)?;
-            let password = import_password((&file, contents.bytes()), &password, no_password)?;
+            let password = import_password(&file, contents.bytes(), &password, no_password)?;
             let request = ImportCertificate { alias, node: None, file: contents, password, replace };
             show("was imported", &PkiTarget::of(&key_store)?.import(request).await?, format)
         }
@@ -123,7 +123,8 @@ fn export_of(form: FileFormat, password: &PasswordArguments, no_password: bool) 
 }
 
 fn import_password(
-    (file, contents): (&Path, &[u8]),
+    file: &Path,
+    contents: &[u8],
     password: &PasswordArguments,
     no_password: bool,
 ) -> Result<Option<flotilla_api::Password>> {

@@ -293,9 +293,9 @@ impl<'a> Copier<'a> {
         let file = ImportedFile { path: entry.path.clone(), size_bytes: entry.length, modified_at, check_only: false };
         let is_small = entry.length <= SMALL_BYTES_MAX;
         let sent = if is_small {
-            self.send_small(account, (root, entry), &file).await
+            self.send_small(account, root, entry, &file).await
         } else {
-            self.send_large(account, (root, entry), &file).await
+            self.send_large(account, root, entry, &file).await
         };
         let (saved, read) = sent?;
         let verified = read.and_then(|sha256| {
@@ -313,7 +313,8 @@ impl<'a> Copier<'a> {
     async fn send_small(
         &self,
         account: &str,
-        (root, entry): (&Path, &SourceEntry),
+        root: &Path,
+        entry: &SourceEntry,
         file: &ImportedFile,
     ) -> Result<(FileSaved, Result<String>), Failure> {
         let (root, entry) = (root.to_owned(), entry.clone());
@@ -330,7 +331,8 @@ impl<'a> Copier<'a> {
     async fn send_large(
         &self,
         account: &str,
-        (root, entry): (&Path, &SourceEntry),
+        root: &Path,
+        entry: &SourceEntry,
         file: &ImportedFile,
     ) -> Result<(FileSaved, Result<String>), Failure> {
         let check = ImportedFile { check_only: true, ..file.clone() };

@@ -119,7 +119,7 @@ async fn import_all(
     for open in &imports {
         let earlier = results.iter().position(|result| result.account == open.account);
         let mut result = earlier.map_or_else(|| AccountImport::new(open), |at| results.remove(at));
-        if let Err(error) = import(client, &copier, (arguments, open), &mut next, &mut result).await {
+        if let Err(error) = import(client, &copier, arguments, open, &mut next, &mut result).await {
             result.failure = Some(crate::exit::in_full(&error));
         }
         results.push(result);
@@ -131,7 +131,8 @@ async fn import_all(
 async fn import(
     client: &Client,
     copier: &Copier<'_>,
-    (arguments, open): (&ImportFilesArguments, &OpenImportView),
+    arguments: &ImportFilesArguments,
+    open: &OpenImportView,
     next: &mut NextRequest,
     result: &mut AccountImport,
 ) -> Result<()> {

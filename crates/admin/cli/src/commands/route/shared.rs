@@ -139,7 +139,7 @@ pub(in crate::commands) async fn warn_of_hidden(
     let warning = |row: &SharedRouteView| {
         let (kind, other) = (KindPattern::parse(kind).ok()?, KindPattern::parse(&row.kind).ok()?);
         let shared = conditions(row.steps.first().map(|step| step.as_change()));
-        flotilla_routes::hiding_warning((&kind, own.as_slice()), (&other, shared.as_slice()))
+        flotilla_routes::hiding_warning((&kind, own.as_slice()), &other, shared.as_slice())
     };
     for text in rows.iter().filter_map(warning) {
         remark(&format!("warning: {text}"));

@@ -169,7 +169,7 @@ async fn checked(
         draft.keep_spelling(&former.settings, &mut settings);
     }
     // A field that could not be read has its default, and an error about that value would mislead.
-    let mut others = expectations::all_errors(&visitor.admin.view().state, (&which.name, &which.owner().0), &settings);
+    let mut others = expectations::all_errors(&visitor.admin.view().state, &which.name, &which.owner().0, &settings);
     others.retain(|other| errors.iter().all(|known| known.field != other.field));
     errors.append(&mut others);
     if errors.is_empty() { Ok((settings, former)) } else { Err(Refusal::Fields(errors)) }
@@ -220,7 +220,7 @@ pub(super) async fn submit(Form { visitor, fields }: Form<Vec<(String, String)>>
         return Ok(see_other(&format!("{}&done=expectation-saved", which.list_link())));
     }
     let ExpectationPreview { row, summary, deadlines } =
-        expectations::preview(&visitor.admin.view().state, (&which.name, &which.owner().0), &settings)?;
+        expectations::preview(&visitor.admin.view().state, &which.name, &which.owner().0, &settings)?;
     let in_words = |due: &jiff::Zoned| {
         let format = if due.second() == 0 { "%a %-d %b %Y, %H:%M %Z" } else { "%a %-d %b %Y, %H:%M:%S %Z" };
         due.strftime(format).to_string()

@@ -52,7 +52,7 @@ async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<OwnerFilte
         "owner".clone_into(&mut part.sort);
     }
     let owner = owner_query(&filter.account, &filter.group);
-    let found = expectations::search(&visitor.admin, &visitor.read()?, (&owner, &filter.text), &part)?;
+    let found = expectations::search(&visitor.admin, &visitor.read()?, &owner, &filter.text, &part)?;
     let title = match (owner.account, owner.group) {
         (Some(account), _) => format!("Expectations of {account}"),
         (None, Some(group)) => format!("Expectations of the group {group}"),

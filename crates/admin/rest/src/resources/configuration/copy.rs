@@ -49,7 +49,8 @@ struct Original<'a> {
 }
 
 pub(super) fn copy_of(
-    (state, secrets): (&State, &GuardedSecretHandle),
+    state: &State,
+    secrets: &GuardedSecretHandle,
     scope: &Scope,
     name: &AccountName,
     mut set_up: PartnerSetUp,

@@ -102,7 +102,7 @@ async fn apply(
     let (batch, mut report, after, turn) = planning.await.map_err(|error| ApiError::internal(error.to_string()))??;
     if let Some(period_s) = rehearse_s {
         drop(turn);
-        report.rehearsal = Some(admin.rehearse(&caller, (before, after), period_s, crate::rehearsal::PATIENCE).await?);
+        report.rehearsal = Some(admin.rehearse(&caller, before, after, period_s, crate::rehearsal::PATIENCE).await?);
     }
     if let Some((parts, last)) = batch.filter(|_| !dry_run) {
         let remedy = "either all changes were made or none; apply the file again";

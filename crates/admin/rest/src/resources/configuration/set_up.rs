@@ -56,7 +56,7 @@ pub async fn show(
         keys.retain(|key, _| !["mail", "to", "mail_on"].contains(&key.as_str()));
     }
     Ok(web::Json(if query.copy {
-        copy::copy_of((&state, &admin.parts().secrets), &scope, &name, set_up)
+        copy::copy_of(&state, &admin.parts().secrets, &scope, &name, set_up)
     } else {
         scope.shown(&state, set_up)
     }))
@@ -155,7 +155,7 @@ pub async fn save(
         restore_withheld(&mut request.set_up, &scope.shown(&state, former.clone()), &former);
         check_request(&state, &scope, &name, [&former, &request.set_up]).map_err(|error| vec![error])?;
         let (commands, report) =
-            plan(&handle, &state, (&author, &name), &former, request).map_err(|errors| scope.shown(&state, errors))?;
+            plan(&handle, &state, &author, &name, &former, request).map_err(|errors| scope.shown(&state, errors))?;
         let batch = batch_of(&state, &scope, &commands).map_err(|error| vec![error])?;
         Ok::<_, Vec<ApiError>>((batch, scope.shown(&state, report)))
     });
@@ -324,7 +324,8 @@ impl Differences {
 fn plan(
     admin: &Admin,
     state: &State,
-    (author, name): (&str, &AccountName),
+    author: &str,
+    name: &AccountName,
     former: &PartnerSetUp,
     SetUpRequest { set_up, invite, dry_run }: SetUpRequest,
 ) -> Result<(Vec<Command>, ConfigurationReport), Vec<ApiError>> {
@@ -376,7 +377,7 @@ impl Planner<'_> {
         let mut row = row.ok_or_else(|| ApiError::invalid("", format!("there is no {}", kind.shared_in_words())))?;
         row.accounts.retain(|other| other != name);
         row.accounts.extend(joins.then(|| name.clone()));
-        crate::resources::routes::check_loops(&self.state, (None, &kind), &row)?;
+        crate::resources::routes::check_loops(&self.state, None, &kind, &row)?;
         let (item, route) = (Item::of_route(None, &kind), Arc::unwrap_or_clone(row.route));
         let change =
             SharedRouteChange::Put { kind, route, groups: row.groups, accounts: row.accounts, expected_version: None };

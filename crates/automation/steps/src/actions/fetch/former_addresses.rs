@@ -218,7 +218,8 @@ impl Fetching<'_> {
     }
 
     /// Compares a download with a row that has the same contents. Another base changes the path, and another protocol the version.
-    fn is_same_file(&self, download: &Downloaded<'_>, source: Sha256, (name, row): &NamedRow) -> bool {
+    fn is_same_file(&self, download: &Downloaded<'_>, source: Sha256, named_row: &NamedRow) -> bool {
+        let (name, row) = named_row;
         let RemoteFile { path, modified_ms, .. } = download.file;
         let is_listed = source == self.known.sources.own && row.fate == RemoteFate::Present;
         if is_listed && *name != hash(path) {

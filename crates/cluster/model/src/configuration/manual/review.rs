@@ -111,13 +111,13 @@ impl<'a> ManualReview<'a> {
         if lost.iter().any(|one| one.change.field == EXISTS && !one.change.is_creation()) {
             lost.retain(|one| one.change.field == EXISTS);
         }
-        let mut found = self.lock_outs_without_record(item, (&old, &new), &lost, creation);
+        let mut found = self.lock_outs_without_record(item, &old, &new, &lost, creation);
         found.extend(self.pauses_left(item, &old, &new));
         found.extend(self.group_lock_out_left(item, &old, &new));
         found.extend(self.member_lock_out_left(item, &old, &new));
         found.extend(self.hold_removed(item, &old, &new));
         // Newest first, so that each field is named with its latest author.
-        let mut judged: Vec<_> = lost.iter().rev().map(|one| (one, self.emergency(item, one, (&old, &new)))).collect();
+        let mut judged: Vec<_> = lost.iter().rev().map(|one| (one, self.emergency(item, one, &old, &new))).collect();
         judged.sort_by_key(|(one, emergency)| (emergency.is_none(), one.change.is_creation()));
         let mut named = Vec::new();
         for (one, emergency) in judged {
@@ -136,12 +136,7 @@ impl<'a> ManualReview<'a> {
     }
 
     /// Describes the change if it was an emergency, and the plan undoes it.
-    fn emergency(
-        &self,
-        item: &ConfigurationItem,
-        lost: &Overwrite<'_>,
-        (old, new): (&Fields, &Fields),
-    ) -> Option<String> {
+    fn emergency(&self, item: &ConfigurationItem, lost: &Overwrite<'_>, old: &Fields, new: &Fields) -> Option<String> {
         let Overwrite { change, returning, dropped } = lost;
         let field = change.field.as_str();
         if old.exists() && !new.exists() {
@@ -165,7 +160,7 @@ impl<'a> ManualReview<'a> {
         }
         if !change.is_of_set() {
             let rule = Rule::of(item, field)?;
-            return self.undoes_value(item, change, rule, (old, new)).then(|| rule.in_words(field));
+            return self.undoes_value(item, change, rule, old, new).then(|| rule.in_words(field));
         }
         let is_undone = match SetRule::of(item, field) {
             SetRule::Withdrawn => !returning.is_empty(),
@@ -186,7 +181,8 @@ impl<'a> ManualReview<'a> {
         item: &ConfigurationItem,
         change: &ManualChange,
         rule: Rule,
-        (old, new): (&Fields, &Fields),
+        old: &Fields,
+        new: &Fields,
     ) -> bool {
         let field = change.field.as_str();
         // The record of release 0.10 has only the digest of the whole value.
@@ -209,7 +205,8 @@ impl<'a> ManualReview<'a> {
     fn lock_outs_without_record(
         &self,
         item: &ConfigurationItem,
-        (old, new): (&Fields, &Fields),
+        old: &Fields,
+        new: &Fields,
         lost: &[Overwrite<'_>],
         creation: Option<(String, u64)>,
     ) -> Vec<OverwrittenChange> {

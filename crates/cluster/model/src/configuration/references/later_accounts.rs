@@ -9,7 +9,8 @@ use crate::state::State;
 pub fn is_later_account(
     state: &State,
     target: &AccountName,
-    (owner, route): (Option<&AccountName>, &Route),
+    owner: Option<&AccountName>,
+    route: &Route,
     used_ms: u64,
 ) -> bool {
     // Steps that were given to single events have no version, and were checked when they were given.
@@ -27,7 +28,7 @@ pub fn is_later_account(
 pub fn later_accounts_of(state: &State, owner: Option<&AccountName>, route: &Route) -> Vec<(usize, AccountName)> {
     let targets = route.steps.iter().map(Step::target_account).enumerate();
     let targets = targets.filter_map(|(position, target)| Some((position, target?)));
-    targets.filter(|(_, target)| is_later_account(state, target, (owner, route), u64::MAX)).collect()
+    targets.filter(|(_, target)| is_later_account(state, target, owner, route, u64::MAX)).collect()
 }
 
 /// Whether an open request no longer means what it meant: it names an account that was created after it, or it would leave a

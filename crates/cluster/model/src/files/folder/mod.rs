@@ -182,7 +182,7 @@ impl Folder {
             folder.touch(keeping);
             folder.set(name, entry)
         };
-        self.reach(path, (makes, keeping), replace).flatten()
+        self.reach(path, makes, keeping, replace).flatten()
     }
 
     /// Modifies an entry in place. Returns `None` if it does not exist.
@@ -193,7 +193,7 @@ impl Folder {
             folder.set(name, Some(entry));
             Some(answer)
         };
-        self.reach(path, (false, FolderMode::Since(0)), change).flatten()
+        self.reach(path, false, FolderMode::Since(0), change).flatten()
     }
 
     /// Runs `act` on the folder that contains the path's last component. The folders along the way are detached from their parents and put
@@ -201,7 +201,8 @@ impl Folder {
     fn reach<R>(
         &mut self,
         path: &str,
-        (makes, keeping): (bool, FolderMode),
+        makes: bool,
+        keeping: FolderMode,
         act: impl FnOnce(&mut Self, &str) -> R,
     ) -> Option<R> {
         let Some((folders, last)) = path.rsplit_once('/') else { return Some(act(self, path)) };

@@ -49,7 +49,7 @@ impl Planner<'_> {
 
     /// Whether the old site contributes a delivery of the file, a run that delivers it, or a name that a schedule can find.
     fn has_way_out(&self, id: TransferId) -> bool {
-        let names = self.names.effects(self.sites, id, (false, self.keeps_both));
+        let names = self.names.effects(self.sites, id, false, self.keeps_both);
         names.is_ok_and(|names| names.effects.iter().any(|effect| matches!(effect, LateEffect::Place(_))))
             || self.sites.old.state.gate.has_records(id)
             || self.sites.old.deliveries_of(id).iter().any(|one| one.kind != "notify")

@@ -127,7 +127,8 @@ impl<'a> Names<'a> {
         &self,
         sites: &Sites<'a>,
         transfer: TransferId,
-        (is_repeated, keeps_both): (bool, bool),
+        is_repeated: bool,
+        keeps_both: bool,
     ) -> Result<NameEffects, Omission> {
         let mut found = NameEffects::default();
         let Some(difference) = self.by_transfer.get(&transfer) else { return Ok(found) };

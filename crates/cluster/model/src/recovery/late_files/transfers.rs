@@ -106,7 +106,7 @@ impl Planner<'_> {
         if let Some(row) = old_row.filter(|_| successor == Some(id)) {
             self.check_same_name(row)?;
         }
-        let names = self.names.effects(sites, id, (successor.is_some(), self.keeps_both))?;
+        let names = self.names.effects(sites, id, successor.is_some(), self.keeps_both)?;
         let mut effects = Vec::new();
         let mut remarks = names.remarks;
         let is_own = |event: &EventId, state: &State| {
@@ -146,7 +146,7 @@ impl Planner<'_> {
             remarks.extend(sites.judged_twice.contains(&id).then_some(LateRemark::JudgedAtBothSites));
         }
         if has_news {
-            self.guard_against_repetition(id, successor, (&mut effects, &mut remarks));
+            self.guard_against_repetition(id, successor, &mut effects, &mut remarks);
         }
         self.hold_copies(id, successor, &remarks, &mut effects);
         if !effects.is_empty() {
@@ -168,7 +168,8 @@ impl Planner<'_> {
         &self,
         id: TransferId,
         successor: Option<TransferId>,
-        (effects, remarks): (&mut Vec<LateEffect>, &mut Vec<LateRemark>),
+        effects: &mut Vec<LateEffect>,
+        remarks: &mut Vec<LateRemark>,
     ) {
         let sites = self.sites;
         let placed = effects

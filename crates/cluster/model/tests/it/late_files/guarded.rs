@@ -7,14 +7,14 @@ fn the_memory_of_guards_comes_back_and_names_a_payment_that_passed_at_both_sites
     use crate::guards::{guarded, judged, numbered, with_id};
     let mut sites = Sites::parting_at(guarded(), &[]);
     for (file, check) in [("one", with_id("M1")), ("two", with_id("M2")), ("three", numbered(7))] {
-        assert_eq!(judged(&mut sites.old, ("a", file, 10), check), "");
+        assert_eq!(judged(&mut sites.old, "a", file, 10, check), "");
     }
-    assert_eq!(judged(&mut sites.new, ("a", "other", 11), with_id("M2")), "");
+    assert_eq!(judged(&mut sites.new, "a", "other", 11, with_id("M2")), "");
     assert_eq!(recovery::lost_periods(&sites.new).len(), 1);
     let remarks = vec![("two".to_owned(), LateRemark::JudgedAtBothSites)];
     assert_eq!(sites.restore(), Report { omitted: Vec::new(), remarks });
-    assert!(judged(&mut sites.new, ("a", "again", 12), with_id("M1")).contains("as one (transfer 1, passed"));
-    assert!(judged(&mut sites.new, ("a", "seven", 13), numbered(7)).contains("repeats the number 7 of three"));
+    assert!(judged(&mut sites.new, "a", "again", 12, with_id("M1")).contains("as one (transfer 1, passed"));
+    assert!(judged(&mut sites.new, "a", "seven", 13, numbered(7)).contains("repeats the number 7 of three"));
 }
 
 #[test]

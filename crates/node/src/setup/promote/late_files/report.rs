@@ -199,12 +199,7 @@ fn present_names(state: &State, transfer: TransferId) -> Option<String> {
 
 impl RestoredItem {
     /// `refusal` is the reason why a pending change was not made. `is_made` tells whether this run has made the change.
-    pub(super) fn of(
-        item: &LateItem,
-        (old, new): (&OldSiteState, &State),
-        is_made: bool,
-        refusal: Option<&str>,
-    ) -> Self {
+    pub(super) fn of(item: &LateItem, old: &OldSiteState, new: &State, is_made: bool, refusal: Option<&str>) -> Self {
         let (transfer, event) = match item.key {
             LateKey::Transfer(id) => (Some(id), new.transfers.get(&id).and_then(|row| row.standing().event)),
             LateKey::Run(id) | LateKey::Start(id) => (None, Some(id)),
@@ -220,7 +215,7 @@ impl RestoredItem {
             deliveries: transfer.map(|id| old.deliveries_of(id)).unwrap_or_default(),
         };
         let reason = match &item.verdict {
-            LateVerdict::Done(record) => return shown.with_record(item.key, record, (old, new)),
+            LateVerdict::Done(record) => return shown.with_record(item.key, record, old, new),
             // This stays if the next comparison no longer has the item, as with a run that has ended.
             LateVerdict::Pending(change) if is_made => {
                 let is_unlogged = transfer.is_some_and(|id| !old.state.transfers.contains(&id));
@@ -248,7 +243,7 @@ impl RestoredItem {
         Self { account, path, transfer: one.transfer, event: None, result, detail, deliveries: Vec::new() }
     }
 
-    fn with_record(mut self, key: LateKey, record: &LateRecord, (old, new): (&OldSiteState, &State)) -> Self {
+    fn with_record(mut self, key: LateKey, record: &LateRecord, old: &OldSiteState, new: &State) -> Self {
         let is_quarantined =
             new.files.quarantine().values().any(|row| Some(row.original.file.transfer) == self.transfer);
         let mut details = vec![summary(key, record, is_quarantined).to_owned()];

@@ -255,7 +255,7 @@ impl Restore<'_> {
             items.retain(|key, _| self.made.contains(key));
             for item in &plan.items {
                 let refusal = self.refused.get(&item.key).map(|refusal| refusal.reason.as_str());
-                let shown = RestoredItem::of(item, (old, &*new), self.made.contains(&item.key), refusal);
+                let shown = RestoredItem::of(item, old, &*new, self.made.contains(&item.key), refusal);
                 if shown.result.is_open()
                     || !matches!(item.key, LateKey::Start(_) | LateKey::Standing(_) | LateKey::LostPeriod)
                 {

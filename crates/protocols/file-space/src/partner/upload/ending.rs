@@ -127,7 +127,7 @@ impl Upload {
             permit.open_upload(NewUpload { id, length: LENGTH_UNKNOWN, sha256: None, condition, created_ms }).await?;
         }
         self.make_room(id, length).await;
-        if let Err(problem) = permit.add_part((id, 0), self.blob, &mut received.stored).await {
+        if let Err(problem) = permit.add_part(id, 0, self.blob, &mut received.stored).await {
             tidy_rows(&permit, Vec::from_iter((!is_shown).then_some(id))).await;
             return Err(problem);
         }

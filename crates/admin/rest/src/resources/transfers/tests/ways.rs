@@ -355,7 +355,7 @@ fn sample(scene: &mut Scene) -> TransferId {
     let transfer = scene.upload("pay.csv");
     let FileStored { path, blob, length, sha256, node, now_ms, .. } = scene.file("test/pay.csv");
     let (mut copy, file) = (scene.state.clone(), FileSubject { path, blob, length, sha256, transfer });
-    copy.begin_test_run(&name("ann"), TestSubject::Sample(file), Default::default(), (node, now_ms)).unwrap();
+    copy.begin_test_run(&name("ann"), TestSubject::Sample(file), Default::default(), node, now_ms).unwrap();
     let logs = |state: &State| {
         [state.transfers.digest(), state.tracking.feed().digest(), state.expectations.watches().digest()]
     };
