@@ -56,7 +56,8 @@ fn with_threshold(present: Option<&OsStr>) -> Option<OsString> {
 
 fn is_slow() -> bool {
     let mut memory = vec![1_u8; 3 * COPIED_BYTES];
-    let (alike, apart) = (2 * COPIED_BYTES - PAGE_BYTES + 5, 2 * COPIED_BYTES - PAGE_BYTES / 2 + 5);
+    let alike = 2 * COPIED_BYTES - PAGE_BYTES + 5;
+    let apart = 2 * COPIED_BYTES - PAGE_BYTES / 2 + 5;
     time_of_copy(&mut memory, alike) > time_of_copy(&mut memory, apart) * TIMES_SLOWER
 }
 

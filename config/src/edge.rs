@@ -341,7 +341,8 @@ mod tests {
 
     #[test]
     fn an_older_edge_never_opens_more_than_the_settings_allow() {
-        let (older, mut newer) = (settings(&["22=sftp"], None), settings(&["22=sftp", "21=ftps"], Some("50000-50100")));
+        let older = settings(&["22=sftp"], None);
+        let mut newer = settings(&["22=sftp", "21=ftps"], Some("50000-50100"));
         assert_eq!((older.newer_setting(), newer.newer_setting()), (None, Some("ports")));
         assert_eq!(newer.without_newer_settings(), older);
         newer.listen_address = Some([192, 0, 2, 1].into());

@@ -218,7 +218,8 @@ impl ValueParser {
         let acme_listen = self.read(GATEWAY_ACME_LISTEN, parse_socket);
         let proxy_protocol = self.read(GATEWAY_PROXY_PROTOCOL, parse_networks).unwrap_or_default();
         let forwarded_for = self.read(GATEWAY_FORWARDED_FOR, parse_networks).unwrap_or_default();
-        let (sftp, ftps) = (self.sftp(gateway_listen), self.ftps());
+        let sftp = self.sftp(gateway_listen);
+        let ftps = self.ftps();
         let format = self.read(LOG_FORMAT, parse_format);
         let level = self.read(LOG_LEVEL, parse_level);
         let otlp_endpoint = self.read(TELEMETRY_OTLP_ENDPOINT, parse_otlp_endpoint);

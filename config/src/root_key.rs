@@ -146,8 +146,10 @@ impl SourceReader<'_> {
                 ));
             }
         }
-        let (url, key) = (self.read(ROOT_KEY_VAULT, parse_url), self.read(ROOT_KEY_VAULT_KEY, parse_name));
-        let (token_file, ca_file) = (self.path(ROOT_KEY_VAULT_TOKEN_FILE), self.path(ROOT_KEY_VAULT_CA_FILE));
+        let url = self.read(ROOT_KEY_VAULT, parse_url);
+        let key = self.read(ROOT_KEY_VAULT_KEY, parse_name);
+        let token_file = self.path(ROOT_KEY_VAULT_TOKEN_FILE);
+        let ca_file = self.path(ROOT_KEY_VAULT_CA_FILE);
         let mount = self.read(ROOT_KEY_VAULT_MOUNT, parse_names).unwrap_or_else(|| "transit".to_owned());
         let namespace = self.read(ROOT_KEY_VAULT_NAMESPACE, parse_names);
         Some(VaultTransit { url: url?, key: key?, token_file: token_file?, ca_file, mount, namespace })

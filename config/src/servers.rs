@@ -63,7 +63,8 @@ pub fn parse(text: &str) -> Result<Vec<Server>, ServersError> {
     let mut problems = Vec::new();
     let mut first_lines: HashMap<String, usize> = HashMap::new();
     for (index, line) in text.trim_start_matches('\u{feff}').lines().enumerate() {
-        let (number, line) = (index + 1, line.trim());
+        let number = index + 1;
+        let line = line.trim();
         if line.is_empty() || line.starts_with('#') {
             continue;
         }

@@ -28,11 +28,15 @@ where
     C: Send + Sync + 'static,
     W: Future<Output = Result<()>> + Send,
 {
-    let (next, begun) = (Arc::new(AtomicU64::new(0)), Instant::now());
+    let next = Arc::new(AtomicU64::new(0));
+    let begun = Instant::now();
     let portion = count.div_ceil(WORDS).max(1);
     let mut tasks = Vec::new();
     for client in clients {
-        let (client, next, work, what) = (Arc::new(client?), Arc::clone(&next), work.clone(), what.to_owned());
+        let client = Arc::new(client?);
+        let next = Arc::clone(&next);
+        let work = work.clone();
+        let what = what.to_owned();
         tasks.push(tokio::spawn(async move {
             loop {
                 let number = next.fetch_add(1, Ordering::Relaxed);
@@ -40,7 +44,8 @@ where
                     return anyhow::Ok(());
                 }
                 work(Arc::clone(&client), number).await?;
-                let (done, took) = (number + 1, begun.elapsed());
+                let done = number + 1;
+                let took = begun.elapsed();
                 if done % portion == 0 && took >= MOMENT {
                     progress(format!("{done} {what} of {count}, {:.0}/s", done as f64 / took.as_secs_f64()));
                 }
@@ -78,7 +83,9 @@ where
     // A stall of more than a minute is a result, and must not end the measurement.
     all.auto(true);
     let histograms = vec![all.clone(); clients.len()];
-    let (meter, begun, mut tasks) = (Meter::start(processes)?, Instant::now(), Vec::new());
+    let meter = Meter::start(processes)?;
+    let begun = Instant::now();
+    let mut tasks = Vec::new();
     for (client, mut histogram) in clients.into_iter().zip(histograms) {
         let request = request.clone();
         tasks.push(tokio::spawn(async move {

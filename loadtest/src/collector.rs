@@ -34,7 +34,8 @@ pub(crate) async fn collect<A>(
     arguments: &A,
     measure: impl AsyncFnOnce(&A, &Path, &mut Collector) -> Result<()>,
 ) -> Result<()> {
-    let ((dir, _temporary), mut collector) = (cluster.folder()?, Collector::default());
+    let (dir, _temporary) = cluster.folder()?;
+    let mut collector = Collector::default();
     measure(arguments, dir.as_path(), &mut collector).await?;
     if cluster.json { terminal::print_json(&collector.figures) } else { Ok(()) }
 }
@@ -55,7 +56,8 @@ pub(crate) async fn in_pairs<S, T>(
     is_second_first: fn(u64) -> bool,
     measure: impl AsyncFn(&S, u64) -> Result<T>,
 ) -> Result<Vec<[T; 2]>> {
-    let (last, mut pairs) = (*runs.end(), Vec::new());
+    let last = *runs.end();
+    let mut pairs = Vec::new();
     for run in runs {
         progress(format!("run {run} of {last}"));
         pairs.push(if is_second_first(run) {

@@ -54,7 +54,8 @@ fn write_files(folder: &Path, count: u64, bytes: u64) -> Result<()> {
 }
 
 async fn import(testbed: &Testbed, folder: &Path, account: &str, expected: u64) -> Result<f64> {
-    let (folder, started) = (folder.to_str().context("the folder's name is not UTF-8")?, Instant::now());
+    let folder = folder.to_str().context("the folder's name is not UTF-8")?;
+    let started = Instant::now();
     let answer = testbed.cluster.command(0, &["file", "import", folder, "--account", account]).await?;
     ensure!(answer[0]["copied"] == expected, "{expected} files were to be copied: {answer}");
     Ok(started.elapsed().as_secs_f64())
@@ -62,7 +63,8 @@ async fn import(testbed: &Testbed, folder: &Path, account: &str, expected: u64) 
 
 async fn rclone(testbed: &Testbed, folder: &Path, account: &str) -> Result<f64> {
     let obscured = Command::new("rclone").args(["obscure", PASSWORD]).output().await.context("cannot start rclone")?;
-    let (node, mut command) = (testbed.node(0), Command::new("rclone"));
+    let node = testbed.node(0);
+    let mut command = Command::new("rclone");
     command.arg("copy").arg(folder).args([":webdav:", "--config=", "--webdav-user", account, "--ca-cert"]);
     command.arg(node.authority_file()).arg(format!("--webdav-url={}/files", node.transfer_url()));
     command.env("RCLONE_WEBDAV_PASS", String::from_utf8(obscured.stdout)?.trim());
@@ -84,13 +86,15 @@ async fn take_files(testbed: &Testbed, account: &str) -> Result<BTreeMap<String,
 
 pub(crate) async fn run(arguments: &ImportArguments, dir: &Path, collector: &mut Collector) -> Result<()> {
     let mut testbed = Testbed::start(&arguments.cluster.binary()?, dir).await?;
-    let (large, small) = (dir.join("large"), dir.join("small"));
+    let large = dir.join("large");
+    let small = dir.join("small");
     write_files(&large, LARGE_FILES, arguments.megabytes << 20)?;
     write_files(&small, arguments.files, SMALL_BYTES)?;
     let mut rounds = Vec::new();
     for run in 0..arguments.runs {
         progress(format!("run {} of {}", run + 1, arguments.runs));
-        let (mut times, [ours, theirs]) = (Times::default(), ["import", "rclone"].map(|name| format!("{name}-{run}")));
+        let mut times = Times::default();
+        let [ours, theirs] = ["import", "rclone"].map(|name| format!("{name}-{run}"));
         testbed.add_account(&ours).await?;
         testbed.add_account(&theirs).await?;
         for is_ours in [run.is_multiple_of(2), !run.is_multiple_of(2)] {
@@ -108,7 +112,8 @@ pub(crate) async fn run(arguments: &ImportArguments, dir: &Path, collector: &mut
         times.small_again = import(&testbed, &small, &many, 0).await?;
         rounds.push(times);
     }
-    let (megabytes, files) = ((LARGE_FILES * arguments.megabytes) as f64, arguments.files as f64);
+    let megabytes = (LARGE_FILES * arguments.megabytes) as f64;
+    let files = arguments.files as f64;
     collector.add_of("large files, import", "MiB/s", &rounds, |times| megabytes / times.large);
     collector.add_of("large files, rclone", "MiB/s", &rounds, |times| megabytes / times.large_by_rclone);
     collector.add_of("large files, of rclone's rate", "", &rounds, |times| times.large_by_rclone / times.large);

@@ -129,7 +129,8 @@ mod tests {
 
     #[test]
     fn cpu_times_of_this_machine_can_be_read() {
-        let (first, begun) = (Machine::read().unwrap(), process_cpu_s(std::process::id()).unwrap());
+        let first = Machine::read().unwrap();
+        let begun = process_cpu_s(std::process::id()).unwrap();
         let second = Machine::read().unwrap();
         assert!(second.all_s >= first.all_s && second.busy_s <= second.all_s);
         assert!(process_cpu_s(std::process::id()).unwrap() >= begun);

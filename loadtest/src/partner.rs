@@ -37,7 +37,8 @@ impl Partner {
     pub(crate) async fn put(&self, path: &str, body: Bytes) -> Result<()> {
         let request = self.client.put(format!("{}/files/{path}", self.base)).body(body);
         let answer = request.basic_auth(&self.account, Some(PASSWORD)).send().await?;
-        let (status, text) = (answer.status(), answer.text().await?);
+        let status = answer.status();
+        let text = answer.text().await?;
         ensure!(status.is_success(), "the upload of {path} was refused: {status} {text}");
         Ok(())
     }
@@ -46,7 +47,8 @@ impl Partner {
     pub(crate) async fn get(&self, path: &str) -> Result<Bytes> {
         let request = self.client.get(format!("{}/files/{path}", self.base));
         let answer = request.basic_auth(&self.account, Some(PASSWORD)).send().await?;
-        let (status, contents) = (answer.status(), answer.bytes().await?);
+        let status = answer.status();
+        let contents = answer.bytes().await?;
         ensure!(status.is_success(), "the download of {path} failed: {status}");
         Ok(contents)
     }

@@ -104,7 +104,8 @@ async fn accept(listener: std::net::TcpListener, line: mpsc::Sender<Waiting>, co
     loop {
         let (stream, _) = listener.accept().await.context("cannot accept")?;
         stream.set_nodelay(true)?;
-        let (line, counters) = (line.clone(), Arc::clone(&counters));
+        let line = line.clone();
+        let counters = Arc::clone(&counters);
         // The task ends when its connection closes.
         tokio::spawn(async move {
             if read_requests(Arc::new(stream), line).await.is_err() {

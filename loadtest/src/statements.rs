@@ -127,7 +127,9 @@ async fn measure(
     run: u64,
     arguments: &StatementsArguments,
 ) -> Result<RouteCost> {
-    let (queue, count, partners) = (Queue::of(testbed)?, arguments.files_of(run), arguments.partners);
+    let queue = Queue::of(testbed)?;
+    let count = arguments.files_of(run);
+    let partners = arguments.partners;
     let before = queue.statistics().await?.completed_total;
     let start = || anyhow::Ok((Meter::start(testbed.process_ids())?, Instant::now()));
     if arguments.without_uploads {
@@ -145,14 +147,16 @@ async fn measure(
         testbed.cluster.command(0, &["queue", "resume", sender]).await?;
     }
     queue.wait_completed(before + count, DRAIN_DEADLINE).await?;
-    let (rate, usage) = (count as f64 / begun.elapsed().as_secs_f64(), meter.stop()?);
+    let rate = count as f64 / begun.elapsed().as_secs_f64();
+    let usage = meter.stop()?;
     Ok(RouteCost { rate, processor_us: usage.nodes_us_each(count), others_percent: usage.others_percent })
 }
 
 /// Checks that each statement is with its receiver, with the contents that were sent, and that no other file exists.
 async fn verify(testbed: &Testbed, arguments: &StatementsArguments) -> Result<u64> {
     progress("looking for each statement");
-    let (client, mut found) = (testbed.administrator(testbed.primary().await?)?, BTreeMap::new());
+    let client = testbed.administrator(testbed.primary().await?)?;
+    let mut found = BTreeMap::new();
     let mut query = FileQuery { limit: Some(1000), ..FileQuery::default() };
     loop {
         let page = client.files(&query).await?;

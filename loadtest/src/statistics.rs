@@ -24,7 +24,8 @@ impl Figure {
             length if length % 2 == 0 => f64::midpoint(sorted[middle - 1], sorted[middle]),
             _ => sorted[middle],
         };
-        let (min, max) = (sorted.first().copied().unwrap_or(f64::NAN), sorted.last().copied().unwrap_or(f64::NAN));
+        let min = sorted.first().copied().unwrap_or(f64::NAN);
+        let max = sorted.last().copied().unwrap_or(f64::NAN);
         Self { name: name.into(), unit: unit.to_owned(), median, min, max, runs }
     }
 

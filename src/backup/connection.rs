@@ -77,7 +77,8 @@ impl Connection {
         wanted: Vec<BlobRequest>,
         mut take: impl FnMut(&ContentName, u64, &mut dyn Read) -> Result<(), ArchiveError>,
     ) -> Result<Vec<BlobId>> {
-        let (mut left, mut absent) = (VecDeque::from(wanted), Vec::new());
+        let mut left = VecDeque::from(wanted);
+        let mut absent = Vec::new();
         let mut advanced = Instant::now();
         while !left.is_empty() {
             let answer = self.ask(left.iter().map(|content| content.starting_at(0)).collect())?;

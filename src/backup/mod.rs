@@ -108,12 +108,14 @@ impl BackupJob {
         damage: &mut DamageFound,
     ) -> Result<(StateFile, End, MissingFiles)> {
         // Only the ids of earlier rounds are kept, because a large state takes gigabytes.
-        let (mut former, mut missing) = (BTreeSet::<BlobId>::new(), BTreeSet::<BlobId>::new());
+        let mut former = BTreeSet::<BlobId>::new();
+        let mut missing = BTreeSet::<BlobId>::new();
         let mut stuck_since: Option<Instant> = None;
         let mut has_met_outage = false;
         loop {
             let (log_index, file) = self.connection.state(&self.scratch)?;
-            let (state, before) = (&file.state, std::mem::take(&mut missing));
+            let state = &file.state;
+            let before = std::mem::take(&mut missing);
             let is_new = |id: &BlobId| before.contains(id) || !former.contains(id);
             let mut lost = self.lost_contents(state)?;
             let rows = state.contents.iter().filter(|(id, _)| is_new(id) && !lost.contains(id));
@@ -134,7 +136,8 @@ impl BackupJob {
             let is_hopeless = stuck_since.is_some_and(|since| since.elapsed() > patience);
             if missing.is_empty() || (is_hopeless && self.allows_missing && missing.is_subset(&before)) {
                 lost.append(&mut missing);
-                let (end, left_out) = (end_of(log_index, state, &lost), files_of(state, &lost));
+                let end = end_of(log_index, state, &lost);
+                let left_out = files_of(state, &lost);
                 return Ok((file, end, left_out));
             }
             ensure!(
@@ -153,7 +156,8 @@ impl BackupJob {
     /// Fetches the secrets again if the cluster secret was rotated during the backup, because the state's data keys are then sealed under
     /// the new one. Returns the data keys that a restored node could not open. This function blocks.
     pub(crate) fn complete_secrets(&self, secrets: &mut Vec<Zeroizing<String>>, state: &State) -> Result<Vec<u32>> {
-        let (known, latest) = (restored_secrets(secrets)?, state.trust.secret_rotations().values().next_back());
+        let known = restored_secrets(secrets)?;
+        let latest = state.trust.secret_rotations().values().next_back();
         if latest.is_some_and(|row| known.iter().all(|secret| secret.fingerprint() != row.fingerprint)) {
             let Connection { client, runtime, .. } = &self.connection;
             *secrets = runtime.block_on(client.begin_backup())?.secrets.into_iter().map(Zeroizing::new).collect();

@@ -222,7 +222,8 @@ async fn back_up<W: Write + Send + 'static>(
         started_at: from_ms(now_ms()).to_string(),
     };
     let mut secrets: Vec<_> = begun.secrets.into_iter().map(Zeroizing::new).collect();
-    let (meter, total_bytes) = (Arc::new(Meter::default()), Arc::new(AtomicU64::new(0)));
+    let meter = Arc::new(Meter::default());
+    let total_bytes = Arc::new(AtomicU64::new(0));
     let rounds = BackupJob {
         connection: Connection { client, runtime: Handle::current(), permission: begun.permission },
         meter: Arc::clone(&meter),
@@ -276,7 +277,8 @@ pub(super) fn source(archive: &Path) -> Result<Source> {
 }
 
 async fn check(archive: &Path, password: Option<Arc<Password>>) -> Result<Verified> {
-    let (source, meter) = (source(archive)?, Arc::new(Meter::default()));
+    let source = source(archive)?;
+    let meter = Arc::new(Meter::default());
     let total_bytes = AtomicU64::new(source.length.unwrap_or_default());
     let scratch = std::env::temp_dir();
     let work = tokio::spawn(verify(source, password, scratch, Arc::clone(&meter)));

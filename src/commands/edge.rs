@@ -17,8 +17,10 @@ pub(super) fn relay(dir: &Path) -> Result<()> {
     descriptors::raise_limit();
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().thread_name("flotilla-edge").build();
     runtime.context("no runtime")?.block_on(async {
-        let (relay, loops) = (Relay::bind(folder)?, Loops::default());
-        let (mut ended, mut interrupted) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+        let relay = Relay::bind(folder)?;
+        let loops = Loops::default();
+        let mut ended = signal(SignalKind::terminate())?;
+        let mut interrupted = signal(SignalKind::interrupt())?;
         tokio::select! {
             () = relay.run(&loops) => {}
             _ = ended.recv() => {}

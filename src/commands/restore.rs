@@ -25,7 +25,8 @@ pub(super) async fn run(arguments: &RestoreArguments, format: Format) -> Result<
         source_folder: folder_of(&arguments.archive),
     };
     let password = password(arguments.archive_password_file.as_deref())?;
-    let (source, meter) = (source(&arguments.archive)?, Arc::new(Meter::default()));
+    let source = source(&arguments.archive)?;
+    let meter = Arc::new(Meter::default());
     let total_bytes = AtomicU64::new(source.length.unwrap_or_default());
     let work = tokio::spawn(restore(options.clone(), source, password, Arc::clone(&meter)));
     let report = metered("restored", &meter, &total_bytes, work).await?.map_err(|error| coded(CHECK_FAILED, error))?;
@@ -57,7 +58,8 @@ fn folder_of(archive: &Path) -> Option<PathBuf> {
 
 /// The addresses of the new node, and the commands that follow a restore or a recovery.
 pub(super) fn next_steps(made: &FirstNode) -> String {
-    let (config, follow_up) = (made.config_file.display(), &made.follow_up);
+    let config = made.config_file.display();
+    let follow_up = &made.follow_up;
     let mut lines = vec![
         format!("internal CA    {}   (SHA-256)", made.authority_fingerprint),
         format!("administration {}", made.admin_url),

@@ -68,7 +68,8 @@ async fn create_node(options: &StartOptions, signals: &mut NodeSignals) -> Resul
             remark(&format!("all peers are empty: created cluster {} as node {}", report.cluster_id, report.node));
             // A generated password would stay in the log of the service.
             if report.password.is_some() {
-                let (name, file) = (&report.administrator, report.config_file.display());
+                let name = &report.administrator;
+                let file = report.config_file.display();
                 remark(&format!("to get a password, run: flotilla admin set {name} --new-password --config {file}"));
             }
         }
@@ -79,9 +80,11 @@ async fn create_node(options: &StartOptions, signals: &mut NodeSignals) -> Resul
 
 /// The node file decides once it exists. The peers know this node by its name and admin port, so those two must agree with the options.
 fn compare(place: &NodeLocation, config: &NodeConfig) -> Result<()> {
-    let (name, admin_port) = (&config.node.name, config.admin.listen.port());
+    let name = &config.node.name;
+    let admin_port = config.admin.listen.port();
     if !name.eq_ignore_ascii_case(&place.name) || admin_port != place.admin_port {
-        let (dir, given) = (place.dir.display(), format!("{}:{}", place.name, place.admin_port));
+        let dir = place.dir.display();
+        let given = format!("{}:{}", place.name, place.admin_port);
         let remedy = "mount this node's own volume, or correct --name and --admin-port";
         return Err(coded(USAGE, format!("{dir} is the folder of {name}:{admin_port}, not of {given}: {remedy}")));
     }

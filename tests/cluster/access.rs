@@ -80,7 +80,8 @@ async fn a_session_is_valid_on_every_node_and_survives_a_failover() -> Result<()
         assert_eq!(browser.status(&scene, index).await?, StatusCode::OK, "node {}", index + 1);
     }
     scene.cluster.nodes[primary].kill()?;
-    let (left, other) = ((primary + 1) % 3, (primary + 2) % 3);
+    let left = (primary + 1) % 3;
+    let other = (primary + 2) % 3;
     assert_eq!(browser.status(&scene, left).await?, StatusCode::OK);
     wait_until("changes are accepted again", DEADLINE, async || {
         let body = json!({"value": "7"});
@@ -145,7 +146,8 @@ async fn a_token_works_on_every_node_until_it_is_revoked() -> Result<()> {
     std::fs::write(file.path(), format!("{token}\n"))?;
     let ask = |index: usize, arguments: &[&str]| {
         let node = &scene.cluster.nodes[index];
-        let (url, ca) = (node.admin_url(), node.authority_file().display().to_string());
+        let url = node.admin_url();
+        let ca = node.authority_file().display().to_string();
         let file = file.path().display().to_string();
         flotilla(&[arguments, &["--url", &url, "--ca", &ca, "--token-file", &file]].concat())
     };
@@ -229,7 +231,8 @@ async fn a_second_factor_code_is_accepted_only_once_in_the_cluster() -> Result<(
 
 /// Runs a command over the network. Both files hold a password on their first line.
 fn as_person(scene: &Scene, name: &str, password: &Path, arguments: &[&str], input: &Path) -> Result<Output> {
-    let (url, ca) = (scene.cluster.nodes[0].admin_url(), scene.cluster.nodes[0].authority_file());
+    let url = scene.cluster.nodes[0].admin_url();
+    let ca = scene.cluster.nodes[0].authority_file();
     let mut command = Command::new(binary());
     command.args(arguments).args(["--url", &url, "--user", name]).arg("--ca").arg(ca);
     Ok(command.arg("--password-file").arg(password).stdin(std::fs::File::open(input)?).output()?)
@@ -241,7 +244,8 @@ async fn an_administrator_can_replace_an_assigned_password_from_the_cli() -> Res
     scene.partner("alice", &[]).await?;
     let add = ["admin", "add", ADA, "--role", "delegate", "--account", "alice", "--must-change", "--password-stdin"];
     scene.cluster.command_with_input(0, &add, &format!("{ADAS_PASSWORD}\n")).await?;
-    let (given, chosen) = (tempfile::NamedTempFile::new()?, tempfile::NamedTempFile::new()?);
+    let given = tempfile::NamedTempFile::new()?;
+    let chosen = tempfile::NamedTempFile::new()?;
     std::fs::write(chosen.path(), "chosen by themselves\n")?;
     let layout = &scene.cluster.layout;
     for (name, password) in
@@ -264,7 +268,8 @@ async fn an_administrator_can_replace_an_assigned_password_from_the_cli() -> Res
 #[tokio::test]
 async fn a_terminal_prompts_for_the_password_without_echoing_it() -> Result<()> {
     let scene = Scene::with_administrator(1, "auditor").await?;
-    let (url, ca) = (scene.cluster.nodes[0].admin_url(), scene.cluster.nodes[0].authority_file().display().to_string());
+    let url = scene.cluster.nodes[0].admin_url();
+    let ca = scene.cluster.nodes[0].authority_file().display().to_string();
     let status = ["status", "--url", &url, "--ca", &ca, "--user", ADA];
     // Ctrl-C terminates the command by signal, like any other program.
     for (typed, last_key, exit_code) in [(ADAS_PASSWORD, "\r", Some(0)), ("half a pass", "\u{3}", None)] {

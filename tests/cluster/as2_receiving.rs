@@ -45,7 +45,8 @@ fn is_refused(outcome: &Outcome, word: &str) -> bool {
 async fn a_repeated_message_is_stored_once_and_gets_the_same_receipt() -> Result<()> {
     let mut scene = start(3, json!({"folder": "in"})).await?;
     // The first file is streamed to its holders, and the second is carried in the log.
-    let (large, small) = (b"ISA*00*\n\xff".repeat(70_000), b"ISA*01*".to_vec());
+    let large = b"ISA*00*\n\xff".repeat(70_000);
+    let small = b"ISA*01*".to_vec();
     let first = Draft::new(ALICE, "1", "order.edi").seal(&large)?;
     let second = Draft::new(ALICE, "2", "order.edi").seal(&small)?;
     let mut receipts = Vec::new();

@@ -18,7 +18,8 @@ async fn is_accepted(scene: &Scene, id: &str, signer: &str) -> Result<bool> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_command_adds_a_partner_whose_certificate_changes_without_a_gap() -> Result<()> {
-    let (scene, folder) = (Scene::start(1).await?, tempfile::tempdir()?);
+    let scene = Scene::start(1).await?;
+    let folder = tempfile::tempdir()?;
     let server = Receiver::start(0, Behaviour::Answer("405 Method Not Allowed"))?;
     let old = Certificate::from_pem(&std::fs::read(format!("{KEYS}/alice.crt"))?)?;
     let file = folder.path().join("alice.cer");
@@ -54,7 +55,8 @@ async fn one_command_adds_a_partner_whose_certificate_changes_without_a_gap() ->
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_expiring_certificate_is_reported_until_it_is_removed() -> Result<()> {
-    let (scene, receiver) = (Scene::start(1).await?, Receiver::start(0, Behaviour::Answer("200 OK"))?);
+    let scene = Scene::start(1).await?;
+    let receiver = Receiver::start(0, Behaviour::Answer("200 OK"))?;
     scene.partner("ops", &[]).await?;
     scene.run(&format!("route set ops --kind certificate.expiring --step webhook={}", receiver.url)).await?;
     scene.run("as2 generate-identity old --common-name ACME --days 7").await?;

@@ -62,7 +62,8 @@ async fn the_audit_log_is_signed_across_key_changes_and_verified_offline() -> Re
 async fn verification_fails_after_the_audit_log_was_cut_and_names_who_cut_it() -> Result<()> {
     let scene = Scene::start(1).await?;
     let dir = tempfile::tempdir()?;
-    let (accounts, file) = (dir.path().join("accounts.csv"), dir.path().join("audit.jsonl").display().to_string());
+    let accounts = dir.path().join("accounts.csv");
+    let file = dir.path().join("audit.jsonl").display().to_string();
     let names: Vec<String> = (0..120).map(|number| format!("p{number},yes")).collect();
     std::fs::write(&accounts, format!("name,keys_only\n{}\n", names.join("\n")))?;
     scene.cluster.command(0, &["account", "import", &accounts.display().to_string()]).await?;

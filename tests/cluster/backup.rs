@@ -87,7 +87,8 @@ async fn a_backup_taken_under_load_restores_to_a_new_cluster() -> Result<()> {
     let receipt_certificate = crate::receipts::certificate(&scene, 0).await?;
 
     let place = tempfile::tempdir()?;
-    let (archive, password) = (place.path().join("backup.tar"), place.path().join("password"));
+    let archive = place.path().join("backup.tar");
+    let password = place.path().join("password");
     write_secret(&password, "of the archive\n")?;
     let is_over = Arc::new(AtomicBool::new(false));
     let url = scene.cluster.nodes[2].transfer_url();
@@ -101,7 +102,8 @@ async fn a_backup_taken_under_load_restores_to_a_new_cluster() -> Result<()> {
     // The old cluster is gone completely, and the new one starts at another address.
     scene.cluster.stop().await?;
     let index = scene.cluster.place_node()?;
-    let (dir, ports) = (scene.cluster.nodes[index].dir.clone(), scene.cluster.nodes[index].ports);
+    let dir = scene.cluster.nodes[index].dir.clone();
+    let ports = scene.cluster.nodes[index].ports;
     for node in scene.cluster.nodes.drain(..index) {
         std::fs::remove_dir_all(&node.dir)?;
     }
@@ -183,7 +185,8 @@ async fn repeated_backups_share_a_folder_and_report_problems() -> Result<()> {
     assert_eq!(serde_json::from_slice::<Value>(&whole.stdout)?["files"], 2);
 
     // A half-restored node does not start, and a non-empty folder is left untouched.
-    let (half, dir) = (place.path().join("half.tar"), place.path().join("node"));
+    let half = place.path().join("half.tar");
+    let dir = place.path().join("node");
     let archive = std::fs::read(first["archive"].as_str().context("no name")?)?;
     std::fs::write(&half, &archive[..archive.len() / 2])?;
     let restore = || flotilla(&["restore", text(&half), "--dir", text(&dir), "--name", "localhost"]);

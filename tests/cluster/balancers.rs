@@ -56,7 +56,8 @@ async fn haproxy_passes_the_client_address_by_the_proxy_protocol() -> Result<()>
     let scene = scene().await?;
     let dir = tempfile::tempdir()?;
     for (version, option) in [("v1", "send-proxy"), ("v2", "send-proxy-v2")] {
-        let (port, node) = (free_port()?, node_port(&scene));
+        let port = free_port()?;
+        let node = node_port(&scene);
         let config = dir.path().join(version);
         let text = format!(
             "defaults\n mode tcp\n timeout connect 5s\n timeout client 1m\n timeout server 1m\n\
@@ -77,7 +78,9 @@ async fn haproxy_passes_the_client_address_by_the_proxy_protocol() -> Result<()>
 async fn nginx_passes_the_client_address_in_a_header() -> Result<()> {
     let scene = scene().await?;
     let dir = tempfile::tempdir()?;
-    let (port, node, at) = (free_port()?, node_port(&scene), dir.path().display().to_string());
+    let port = free_port()?;
+    let node = node_port(&scene);
+    let at = dir.path().display().to_string();
     let made = Command::new("openssl")
         .args(["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=localhost", "-days", "1"])
         .args(["-keyout", &format!("{at}/key.pem"), "-out", &format!("{at}/cert.pem")])

@@ -198,7 +198,8 @@ impl Browser {
         })
         .await;
         if let Err(error) = found {
-            let (path, text) = (self.path().await?, self.text().await?);
+            let path = self.path().await?;
+            let text = self.text().await?;
             return Err(error.context(format!("{path} reads:\n{text}")));
         }
         Ok(())

@@ -37,7 +37,8 @@ pub(crate) fn pair() -> Result<Pair> {
     };
     let made = Authority::generate(&authority)?.issue("backup".parse::<Alias>()?, &parameters)?;
     let dir = tempfile::tempdir()?;
-    let (certificate, key) = (dir.path().join("backup.pem"), dir.path().join("backup.key"));
+    let certificate = dir.path().join("backup.pem");
+    let key = dir.path().join("backup.key");
     std::fs::write(&certificate, made.chain_pem())?;
     std::fs::write(&key, made.key.to_pem().as_bytes())?;
     mode(&key, 0o600)?;
@@ -52,8 +53,10 @@ impl Pair {
     /// Runs a command against one node, logged in with this certificate.
     fn ask(&self, scene: &Scene, index: usize, arguments: &[&str]) -> Result<Output> {
         let node = &scene.cluster.nodes[index];
-        let (url, ca) = (node.admin_url(), node.authority_file().display().to_string());
-        let (certificate, key) = (self.certificate.display().to_string(), self.key.display().to_string());
+        let url = node.admin_url();
+        let ca = node.authority_file().display().to_string();
+        let certificate = self.certificate.display().to_string();
+        let key = self.key.display().to_string();
         let connection = ["--url", &url, "--ca", &ca, "--client-cert", &certificate, "--client-key", &key];
         flotilla(&[arguments, &connection].concat())
     }

@@ -45,11 +45,15 @@ fn bash_completes_commands_and_options() -> Result<()> {
 
 #[test]
 fn completion_gives_up_silently_if_the_node_does_not_respond() -> Result<()> {
-    let (dir, silent) = (tempfile::tempdir()?, std::net::TcpListener::bind("127.0.0.1:0")?);
-    let (ca, token) = (dir.path().join("ca.pem"), tempfile::NamedTempFile::new()?);
+    let dir = tempfile::tempdir()?;
+    let silent = std::net::TcpListener::bind("127.0.0.1:0")?;
+    let ca = dir.path().join("ca.pem");
+    let token = tempfile::NamedTempFile::new()?;
     std::fs::write(&ca, authority_pem()?)?;
     std::fs::write(&token, "token")?;
-    let (address, ca, token) = (silent.local_addr()?, ca.display(), token.path().display());
+    let address = silent.local_addr()?;
+    let ca = ca.display();
+    let token = token.path().display();
     let line = format!("account show --url https://{address} --ca {ca} --token-file {token} ^");
     silent.set_nonblocking(true)?;
     // On a busy machine, the time may be over before the program has connected.

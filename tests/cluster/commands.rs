@@ -19,7 +19,8 @@ struct Stage {
 
 impl Stage {
     async fn start() -> Result<Self> {
-        let (commands, seen) = (tempfile::tempdir()?, tempfile::tempdir()?);
+        let commands = tempfile::tempdir()?;
+        let seen = tempfile::tempdir()?;
         // Use a link, because a newly written program may still be open for writing in another test's child process.
         std::os::unix::fs::symlink("/bin/sh", commands.path().join("sh"))?;
         let variable = ("FLOTILLA_NODE__COMMANDS_DIR".to_owned(), commands.path().display().to_string());

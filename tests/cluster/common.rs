@@ -61,7 +61,8 @@ impl Scene {
 
     /// Starts a cluster that stores contents and event data in clear.
     pub(crate) async fn start_unencrypted(nodes: u16) -> Result<Self> {
-        let (dir, base_port) = (tempfile::tempdir()?, free_base_port(nodes)?);
+        let dir = tempfile::tempdir()?;
+        let base_port = free_base_port(nodes)?;
         LocalCluster::set_up_with(binary(), dir.path(), base_port, &["--no-encryption"]).await?;
         let mut cluster = LocalCluster::start(binary(), dir.path(), 1, base_port, &[], |_| {}).await?;
         for _ in 1..nodes {
@@ -74,7 +75,8 @@ impl Scene {
 
     /// Starts one node for each place, with these environment variables. Not every node may be a voter yet.
     pub(crate) async fn start_in_places(places: &[Place], environment: &[(String, String)]) -> Result<Self> {
-        let (dir, base_port) = (tempfile::tempdir()?, free_base_port(u16::try_from(places.len())?)?);
+        let dir = tempfile::tempdir()?;
+        let base_port = free_base_port(u16::try_from(places.len())?)?;
         let network = NodeNetwork::Loopback;
         let cluster =
             LocalCluster::start_in_places(network, binary(), dir.path(), places, base_port, environment, |_| {})

@@ -26,7 +26,8 @@ async fn scene() -> Result<(Scene, Receiver)> {
 /// The file holds Ada's password.
 fn ask(scene: &Scene, index: usize, password: &str, arguments: &[&str]) -> Result<std::process::Output> {
     let node = &scene.cluster.nodes[index];
-    let (url, ca) = (node.admin_url(), node.authority_file().display().to_string());
+    let url = node.admin_url();
+    let ca = node.authority_file().display().to_string();
     let connection = ["--json", "--url", &url, "--ca", &ca, "--user", ADA, "--password-file", password];
     flotilla(&[arguments, &connection].concat())
 }

@@ -57,7 +57,8 @@ async fn ctrl_c_during_setup_leaves_no_process_running() -> Result<()> {
 
 /// Reads from the terminal until this text appears, and returns the terminal.
 fn read_up_to(mut pty: Pty, text: &str) -> Result<Pty> {
-    let (mut seen, mut buffer) = (Vec::new(), [0; 4096]);
+    let mut seen = Vec::new();
+    let mut buffer = [0; 4096];
     while !String::from_utf8_lossy(&seen).contains(text) {
         let count = pty.read(&mut buffer).with_context(|| String::from_utf8_lossy(&seen).into_owned())?;
         seen.extend(&buffer[..count]);

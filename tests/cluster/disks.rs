@@ -100,7 +100,8 @@ async fn a_full_primary_passes_on_uploads_events_and_its_role() -> Result<()> {
     let disks = Disk::of_nodes(&mut scene, 3).await?;
     scene.partner("alice", &["compress"]).await?;
     let full = scene.primary_as_seen_by(0).await?;
-    let (other, others) = ((full + 1) % 3, Vec::from_iter((1..=3).filter(|node| *node != full as u64 + 1)));
+    let other = (full + 1) % 3;
+    let others = Vec::from_iter((1..=3).filter(|node| *node != full as u64 + 1));
     disks[full].resize(FULL)?;
     faults_are(&scene, &[0, 1, 2].map(|index| if index == full { "full" } else { "" })).await?;
     wait_until("another node is the primary", DEADLINE, async || {

@@ -29,11 +29,14 @@ struct Load {
 
 impl Load {
     fn start(scene: &Scene, partners: usize) -> Self {
-        let (stop, told) = (Arc::new(AtomicBool::new(false)), Arc::new(Mutex::new(Told::default())));
+        let stop = Arc::new(AtomicBool::new(false));
+        let told = Arc::new(Mutex::new(Told::default()));
         let bases: Vec<String> = (0..scene.cluster.nodes.len()).map(|index| scene.file_url(index, "")).collect();
         let tasks = (0..partners)
             .map(|partner| {
-                let (stop, told, bases) = (Arc::clone(&stop), Arc::clone(&told), bases.clone());
+                let stop = Arc::clone(&stop);
+                let told = Arc::clone(&told);
+                let bases = bases.clone();
                 let client = scene.cluster.client().clone();
                 tokio::spawn(async move {
                     let mut node = partner;
@@ -194,7 +197,8 @@ async fn says_that_it_cannot_lead(scene: &Scene, primary: usize) -> Result<()> {
 async fn a_node_without_a_majority_reports_it_and_refuses_changes() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     let primary = scene.primary_as_seen_by(0).await?;
-    let (other, alone) = ((primary + 1) % 3, (primary + 2) % 3);
+    let other = (primary + 1) % 3;
+    let alone = (primary + 2) % 3;
     let before = scene.cluster.command(alone, &["ca", "list"]).await?;
     for index in [primary, other] {
         scene.cluster.nodes[index].kill()?;

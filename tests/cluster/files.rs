@@ -88,7 +88,8 @@ async fn real_curl_uploads_and_downloads() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
     let dir = tempfile::tempdir()?;
-    let (up, down) = (dir.path().join("up.bin"), dir.path().join("down.bin"));
+    let up = dir.path().join("up.bin");
+    let down = dir.path().join("down.bin");
     std::fs::write(&up, vec![7u8; 3_000_000])?;
     let curl = |arguments: &[&str]| {
         let authority = scene.cluster.nodes[0].authority_file();

@@ -173,7 +173,8 @@ async fn passwords_are_not_sent_in_clear_text_unless_the_account_allows_it() -> 
 #[tokio::test]
 async fn implicit_tls_works_with_a_port_range_and_a_public_address() -> Result<()> {
     let base = free_base_port(1)?;
-    let (implicit, passive) = (format!("127.0.0.1:{}", base + 1), base + 2..=base + 5);
+    let implicit = format!("127.0.0.1:{}", base + 1);
+    let passive = base + 2..=base + 5;
     let settings = [
         ("IMPLICIT_LISTEN", implicit.clone()),
         ("PASSIVE_PORTS", format!("{}-{}", passive.start(), passive.end())),
@@ -182,7 +183,8 @@ async fn implicit_tls_works_with_a_port_range_and_a_public_address() -> Result<(
     let fixture =
         FtpsFixture::start_with(1, &settings.map(|(key, value)| (format!("FLOTILLA_FTPS__{key}"), value))).await?;
     let sent = fixture.file("report", 700_000)?;
-    let (url, user) = (format!("ftps://{implicit}/"), format!("{ACCOUNT}:{PASSWORD}"));
+    let url = format!("ftps://{implicit}/");
+    let user = format!("{ACCOUNT}:{PASSWORD}");
     let arguments = ["-sSkv", "--disable-epsv", "--ftp-skip-pasv-ip", "-u", &user, "-T", "report", &url];
     let log = fixture.succeed("curl", &arguments, "").await?;
     assert!(
@@ -260,7 +262,8 @@ async fn an_upload_resumes_on_another_node_after_its_node_dies() -> Result<()> {
     let mut fixture = FtpsFixture::start(3).await?;
     let whole = fixture.file("large", 30_000_000)?;
     let port = fixture.port(0);
-    let (url, user) = (format!("ftp://127.0.0.1:{port}/large"), format!("{ACCOUNT}:{PASSWORD}"));
+    let url = format!("ftp://127.0.0.1:{port}/large");
+    let user = format!("{ACCOUNT}:{PASSWORD}");
     let arguments = ["-sS", "-k", "--ssl-reqd", "-u", &user, "--limit-rate", "1M", "-T", "large", &url];
     let mut sending = Command::new("curl").args(arguments).current_dir(fixture.folder.path()).spawn()?;
     let is_replicated = async || Ok((fixture.scene.replicated_bytes(0).await? > 4_000_000).then_some(()));

@@ -77,7 +77,8 @@ async fn an_imported_password_hash_is_replaced_at_the_first_login() -> Result<()
 
 #[tokio::test]
 async fn a_table_of_key_only_accounts_is_imported_atomically() -> Result<()> {
-    let (scene, folder) = (Scene::start(3).await?, tempfile::tempdir()?);
+    let scene = Scene::start(3).await?;
+    let folder = tempfile::tempdir()?;
     let command = async |arguments: &[&str]| scene.cluster.command(1, arguments).await;
     let file = folder.path().join("partners.csv").display().to_string();
     // With these notes, the accounts need several log entries.

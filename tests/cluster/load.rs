@@ -27,7 +27,8 @@ pub(crate) struct SteadyLoad {
 impl SteadyLoad {
     /// Sends alice's files through one node.
     pub(crate) fn start(scene: &Scene, index: usize) -> Self {
-        let (client, base) = (scene.cluster.client().clone(), scene.file_url(index, "steady"));
+        let client = scene.cluster.client().clone();
+        let base = scene.file_url(index, "steady");
         Self::of(move |number| {
             client.put(format!("{base}/{}", number % 100)).body("x").basic_auth("alice", Some(PASSWORD))
         })
@@ -46,8 +47,10 @@ impl SteadyLoad {
     }
 
     fn of(request: impl Fn(u64) -> RequestBuilder + Send + Sync + 'static) -> Self {
-        let (ends, done) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
-        let (end, count) = (Arc::clone(&ends), Arc::clone(&done));
+        let ends = Arc::new(AtomicBool::new(false));
+        let done = Arc::new(AtomicU64::new(0));
+        let end = Arc::clone(&ends);
+        let count = Arc::clone(&done);
         let failure = Arc::new(Mutex::new(None));
         let told = Arc::clone(&failure);
         let pauses = Arc::new(AtomicBool::new(true));

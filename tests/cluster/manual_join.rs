@@ -33,7 +33,8 @@ impl Host {
 
     /// Joins manually. Returns the error message if the join is refused.
     fn join(&self, scene: &Scene) -> Result<Option<String>> {
-        let (dir, primary) = (self.file("node"), scene.cluster.nodes[0].admin_url());
+        let dir = self.file("node");
+        let primary = scene.cluster.nodes[0].admin_url();
         let [cluster, admin, transfer] =
             [self.ports.cluster, self.ports.admin, self.ports.transfer].map(|port| port.to_string());
         let mut arguments = vec!["join", "--by-hand", "--dir", &dir, "--name", "127.0.0.1", "--bind", "127.0.0.1"];
@@ -52,7 +53,8 @@ async fn a_host_joins_manually_and_each_missing_step_is_reported() -> Result<()>
     assert!(refused.contains("secret import --dir") && refused.contains("ca import --dir"), "{refused}");
 
     // The secret of some other cluster.
-    let (other, theirs) = (host.file("other"), host.file("theirs"));
+    let other = host.file("other");
+    let theirs = host.file("theirs");
     for arguments in
         [&["init", "--dir", &other, "--name", "localhost"][..], &["taeh", "export", "--dir", &other, "--out", &theirs]]
     {

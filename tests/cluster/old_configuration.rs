@@ -46,7 +46,8 @@ fn respond(head: &str) -> Result<(u16, String)> {
 }
 
 async fn serve(acceptor: &TlsAcceptor, stream: TcpStream) -> Result<()> {
-    let (mut stream, mut head) = (BufReader::new(acceptor.accept(stream).await?), String::new());
+    let mut stream = BufReader::new(acceptor.accept(stream).await?);
+    let mut head = String::new();
     while !head.ends_with("\r\n\r\n") {
         ensure!(stream.read_line(&mut head).await? > 0, "the request is incomplete");
     }
@@ -61,7 +62,8 @@ async fn start_mock(folder: &Path) -> Result<String> {
     let mut authority = CertificateParams::new(Vec::new())?;
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     authority.distinguished_name.push(DnType::CommonName, "old CA");
-    let (authority, key) = (CertifiedIssuer::self_signed(authority, KeyPair::generate()?)?, KeyPair::generate()?);
+    let authority = CertifiedIssuer::self_signed(authority, KeyPair::generate()?)?;
+    let key = KeyPair::generate()?;
     let certificate = CertificateParams::new(vec!["127.0.0.1".to_owned()])?.signed_by(&key, &authority)?;
     std::fs::write(folder.join("ca.pem"), authority.pem())?;
     let tls = rustls::ServerConfig::builder_with_provider(flotilla_pki::crypto_provider());
@@ -117,8 +119,10 @@ fn write_host(root: &Path) -> Result<()> {
 
 #[tokio::test]
 async fn both_imports_are_applied_and_a_translated_route_renames_files() -> Result<()> {
-    let (scene, folder) = (Scene::start(1).await?, tempfile::tempdir()?);
-    let (at, url) = (folder.path(), start_mock(folder.path()).await?);
+    let scene = Scene::start(1).await?;
+    let folder = tempfile::tempdir()?;
+    let at = folder.path();
+    let url = start_mock(folder.path()).await?;
     let path = |name: &str| at.join(name).display().to_string();
     let run = async |arguments: &[&str]| scene.cluster.command(0, arguments).await;
     write_host(&at.join("host"))?;
@@ -133,7 +137,8 @@ async fn both_imports_are_applied_and_a_translated_route_renames_files() -> Resu
     ensure!(code == Some(0) && report == std::fs::read_to_string(at.join("report.txt"))?, "{report}");
     assert_eq!(at.join("hashes.toml").metadata()?.permissions().mode() & 0o777, 0o600);
     ensure!(import(at, &of_host, "").await?.1.contains("already exists"));
-    let (entered, hashes) = (path("entered.toml"), path("hashes.toml"));
+    let entered = path("entered.toml");
+    let hashes = path("hashes.toml");
     run(&["apply", &path("site.toml"), &path("ssh.toml"), "--values", &hashes, "--values", &entered]).await?;
     let exported = run(&["export"]).await?;
     let file: Value = toml::from_str(exported["text"].as_str().context("no text")?)?;

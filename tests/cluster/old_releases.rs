@@ -104,8 +104,10 @@ fn contents(folder: &Path) -> Result<BTreeMap<PathBuf, Vec<u8>>> {
 
 #[tokio::test]
 async fn a_node_of_the_first_release_raises_its_formats_before_it_serves() -> Result<()> {
-    let (dir, base_port) = (unpacked("node-0.1.0")?, free_base_port(1)?);
-    let (node, ports) = (Layout::node_dir(dir.path(), 1), NodePorts::of(base_port, 1));
+    let dir = unpacked("node-0.1.0")?;
+    let base_port = free_base_port(1)?;
+    let node = Layout::node_dir(dir.path(), 1);
+    let ports = NodePorts::of(base_port, 1);
     std::fs::rename(dir.path().join("node"), &node)?;
     let mut node_file = std::fs::read_to_string(node.join("flotilla.toml"))?;
     for (former, port) in PORTS.iter().zip([ports.cluster, ports.admin, ports.transfer]) {
@@ -137,7 +139,8 @@ async fn three_nodes_of_the_first_release_start_together() -> Result<()> {
 #[tokio::test]
 async fn outdated_data_stays_unchanged_until_a_majority_starts_and_the_last_node_follows() -> Result<()> {
     let dir = unpacked_in_place("cluster-0.8.0")?;
-    let (alone, log) = (Layout::node_dir(dir.path(), 3), dir.path().join("alone.log"));
+    let alone = Layout::node_dir(dir.path(), 3);
+    let log = dir.path().join("alone.log");
     let before = contents(&alone)?;
     let mut command = tokio::process::Command::new(binary());
     command.args(["run", "--config"]).arg(alone.join("flotilla.toml")).kill_on_drop(true);
@@ -180,8 +183,10 @@ async fn three_nodes_of_the_previous_release_keep_their_formats() -> Result<()> 
 
 #[tokio::test]
 async fn an_outdated_backup_is_restored_in_the_formats_of_the_previous_release() -> Result<()> {
-    let (dir, base_port) = (unpacked("cluster-0.8.0")?, free_base_port(1)?);
-    let (restored, ports) = (dir.path().join("restored"), NodePorts::of(base_port, 1));
+    let dir = unpacked("cluster-0.8.0")?;
+    let base_port = free_base_port(1)?;
+    let restored = dir.path().join("restored");
+    let ports = NodePorts::of(base_port, 1);
     let options = [
         dir.path().join("backup").display().to_string(),
         format!("--dir={}", Layout::node_dir(&restored, 1).display()),

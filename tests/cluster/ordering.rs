@@ -28,7 +28,8 @@ impl Stage {
     }
 
     async fn start_with(is_apart: bool, options: &[&str]) -> Result<Self> {
-        let (commands, seen) = (tempfile::tempdir()?, tempfile::tempdir()?);
+        let commands = tempfile::tempdir()?;
+        let seen = tempfile::tempdir()?;
         std::os::unix::fs::symlink("/bin/sh", commands.path().join("sh"))?;
         let variable = ("FLOTILLA_NODE__COMMANDS_DIR".to_owned(), commands.path().display().to_string());
         let scene = match is_apart {

@@ -186,8 +186,10 @@ async fn shown_to_nodes(scene: &Scene, index: usize) -> Result<CertificateStatus
 #[tokio::test]
 async fn an_expired_certificate_is_replaced_on_running_nodes() -> Result<()> {
     const LIFETIME: Duration = Duration::from_secs(60);
-    let (scene, files) = (Scene::start(2).await?, CertificateFiles::new()?);
-    let (common_name, lifetime) = ("company".to_owned(), 60 * LIFETIME);
+    let scene = Scene::start(2).await?;
+    let files = CertificateFiles::new()?;
+    let common_name = "company".to_owned();
+    let lifetime = 60 * LIFETIME;
     let company =
         Authority::generate(&AuthorityParameters { common_name, lifetime, algorithm: KeyAlgorithm::default() })?;
     std::fs::write(files.path("company.pem"), company.certificate_pem())?;
@@ -237,7 +239,8 @@ async fn succeeded(scene: &Scene, alias: &str, former: &str) -> Result<()> {
     wait_until("both nodes have the same new certificate", 2 * DEADLINE, async || {
         let rows: Vec<CertificateView> = serde_json::from_value(run(scene, 0, &["cert", "list"]).await?)?;
         let mut fingerprints = rows.into_iter().filter(|row| row.alias == alias).map(|row| row.fingerprint);
-        let (first, second) = (fingerprints.next(), fingerprints.next());
+        let first = fingerprints.next();
+        let second = fingerprints.next();
         Ok((first.is_some() && first == second && first.as_deref() != Some(former)).then_some(()))
     })
     .await
@@ -245,7 +248,8 @@ async fn succeeded(scene: &Scene, alias: &str, former: &str) -> Result<()> {
 
 #[tokio::test]
 async fn a_shared_certificate_stays_shared_after_renewal() -> Result<()> {
-    let (scene, files) = (Scene::start(2).await?, CertificateFiles::new()?);
+    let scene = Scene::start(2).await?;
+    let files = CertificateFiles::new()?;
     let former = share(&scene, &files, "by-hand", "30d").await?;
     run(&scene, 0, &["cert", "renew", "--alias", "by-hand"]).await?;
     succeeded(&scene, "by-hand", &former).await?;

@@ -48,7 +48,8 @@ impl Workstation {
         let create = ["api-token", "create", "desk", "--role", role, "--owner", "admin"];
         let made = scene.cluster.command(0, &create).await?;
         let token = format!("{}\n", made["token"].as_str().context("no token")?);
-        let (url, ca) = (scene.cluster.nodes[0].admin_url(), scene.cluster.nodes[0].authority_file());
+        let url = scene.cluster.nodes[0].admin_url();
+        let ca = scene.cluster.nodes[0].authority_file();
         let ca = ca.display().to_string();
         let add = ["profile", "add", "prod", "--url", &url, "--ca", &ca, "--token-stdin", "--all-nodes"];
         let output = workstation.run_with_input(&add, &token)?;
@@ -127,7 +128,8 @@ async fn changes_through_a_profile_are_limited_by_its_role() -> Result<()> {
 #[test]
 fn a_secret_readable_by_other_users_is_rejected() -> Result<()> {
     let workstation = Workstation::new()?;
-    let (token, ca) = (workstation.dir.path().join("t"), workstation.dir.path().join("ca.pem"));
+    let token = workstation.dir.path().join("t");
+    let ca = workstation.dir.path().join("ca.pem");
     std::fs::write(&token, "flt_secret\n")?;
     std::fs::write(&ca, "no certificate")?;
     let mode = |mode| std::fs::set_permissions(&token, std::fs::Permissions::from_mode(mode));

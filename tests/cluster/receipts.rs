@@ -60,7 +60,8 @@ async fn receipts_verify_with_one_certificate_after_the_ca_and_the_secret_have_c
         scene.cluster.command(0, &["taeh", "rotate"]).await?;
     }
     scene.cluster.command(0, &["ca", "renew", "--node", "2"]).await?;
-    let (id, download) = (id.to_string(), download.to_string());
+    let id = id.to_string();
+    let download = download.to_string();
     for asked in [&["transfer", id.as_str()][..], &["activity", download.as_str()], &["certificate"]] {
         let out = dir.path().join(asked[0]).display().to_string();
         scene.cluster.command(0, &[&["receipt"][..], asked, &["--out", out.as_str()]].concat()).await?;

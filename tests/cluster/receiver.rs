@@ -50,7 +50,8 @@ impl Receiver {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?;
         let scheme = if tls.is_some() { "https" } else { "http" };
         let url = format!("{scheme}://{}/hook", listener.local_addr()?);
-        let (behaviour, requests) = (Mutex::new(behaviour), Mutex::default());
+        let behaviour = Mutex::new(behaviour);
+        let requests = Mutex::default();
         let shared = Arc::new(Shared { behaviour, changed: Condvar::new(), requests });
         let handed = Arc::clone(&shared);
         // This thread and its connection threads end with the test process.

@@ -47,7 +47,8 @@ async fn the_records_of_an_account_leave_the_state_the_segments_and_the_disks() 
     let erased = match scene.run("record erase gdpr --yes --wait 60s").await {
         Ok(erased) => erased,
         Err(error) => {
-            let (records, disks) = (scene.run("record status").await?, scene.run("erase --status").await);
+            let records = scene.run("record status").await?;
+            let disks = scene.run("erase --status").await;
             return Err(error.context(format!("{records}; {disks:?}")));
         }
     };

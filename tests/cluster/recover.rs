@@ -32,7 +32,9 @@ impl Attempt {
     pub(crate) fn prepare(scene: &mut Scene) -> Result<Self> {
         let index = scene.cluster.place_node()?;
         let node = &scene.cluster.nodes[index];
-        let (cluster, admin, transfer) = (node.ports.cluster, node.ports.admin, node.ports.transfer);
+        let cluster = node.ports.cluster;
+        let admin = node.ports.admin;
+        let transfer = node.ports.transfer;
         let place = format!(
             "--name localhost --bind 127.0.0.1 --cluster-port {cluster} --admin-port {admin} --transfer-port {transfer}"
         );
@@ -213,7 +215,8 @@ async fn recovery_can_stop_before_an_entry_and_leaves_the_old_folder_untouched()
     let kept = entries.find(|entry| entry["commands"].to_string().contains("FileStored alice kept"));
     let stop = (kept.and_then(|entry| entry["index"].as_u64()).context("the upload is not listed")? + 1).to_string();
 
-    let (link, root) = (scene.cluster.dir.join("link"), scene.cluster.dir.clone());
+    let link = scene.cluster.dir.join("link");
+    let root = scene.cluster.dir.clone();
     symlink(attempt.old.join("blobs"), &link)?;
     let before = everything(&attempt.old)?;
     for dir in [attempt.old.clone(), attempt.old.join("a/b"), link.join("new"), root.clone()] {

@@ -23,9 +23,11 @@ async fn create_token(scene: &Scene, index: usize, name: &str) -> Result<Respons
 async fn a_request_repeated_after_its_node_died_gets_the_same_response() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "administrator").await?;
     let primary = scene.primary_as_seen_by(0).await?;
-    let (other, third) = ((primary + 1) % 3, (primary + 2) % 3);
+    let other = (primary + 1) % 3;
+    let third = (primary + 2) % 3;
     let first = create_token(&scene, primary, "backup").await?;
-    let (status, made) = (first.status(), first.json::<Value>().await?);
+    let status = first.status();
+    let made = first.json::<Value>().await?;
     assert!(status.is_success() && made["token"].is_string(), "{status}: {made}");
     scene.cluster.nodes[primary].kill()?;
     let (again, repeated) = wait_until("another node answers", DEADLINE, async || {
@@ -48,7 +50,8 @@ async fn a_precondition_is_enforced_on_every_node() -> Result<()> {
     scene.partner("alice", &[]).await?;
     scene.converged().await?;
     let primary = scene.primary_as_seen_by(0).await?;
-    let (other, third) = ((primary + 1) % 3, (primary + 2) % 3);
+    let other = (primary + 1) % 3;
+    let third = (primary + 2) % 3;
     let seen = ask(&scene, primary, Method::GET, "accounts/alice").send().await?;
     let version = seen.headers().get("etag").context("no ETag")?.clone();
     scene.cluster.nodes[primary].kill()?;
@@ -86,7 +89,8 @@ async fn a_certificate_is_changed_only_if_its_etag_matches() -> Result<()> {
     assert_ne!(second, first);
     for (method, path) in [(Method::POST, "certificates/3/spare/renew"), (Method::DELETE, path)] {
         let refused = change(1, method.clone(), path, &first).await?;
-        let (status, problem) = (refused.status(), refused.json::<Value>().await?);
+        let status = refused.status();
+        let problem = refused.json::<Value>().await?;
         assert_eq!(
             (status, &problem["code"]),
             (StatusCode::PRECONDITION_FAILED, &json!("version-conflict")),
@@ -145,7 +149,8 @@ impl Changes {
 async fn the_change_stream_resumes_on_another_node() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "auditor").await?;
     let primary = scene.primary_as_seen_by(0).await?;
-    let (followed, next) = ((primary + 1) % 3, (primary + 2) % 3);
+    let followed = (primary + 1) % 3;
+    let next = (primary + 2) % 3;
     let mut changes = Changes::follow(&scene, followed, None).await?;
     let present = changes.next().await?.context("no first event")?;
     assert_eq!(present.kinds, ChangeKind::ALL);

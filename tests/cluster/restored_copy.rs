@@ -25,7 +25,8 @@ impl CountingPort {
     /// Listens on `port`; 0 picks a free port.
     pub(crate) fn open(port: u16) -> Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?;
-        let (port, connections) = (listener.local_addr()?.port(), Arc::new(AtomicUsize::new(0)));
+        let port = listener.local_addr()?.port();
+        let connections = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&connections);
         // The thread ends with the test process.
         std::thread::spawn(move || {
@@ -71,7 +72,8 @@ impl Backup {
         // The scene of a new cluster supplies the folder and the ports.
         let mut scene = Scene::start_with(1, environment).await?;
         scene.cluster.nodes[0].kill()?;
-        let (dir, ports) = (scene.cluster.nodes[0].dir.display().to_string(), scene.cluster.nodes[0].ports);
+        let dir = scene.cluster.nodes[0].dir.display().to_string();
+        let ports = scene.cluster.nodes[0].ports;
         std::fs::remove_dir_all(&dir)?;
         let place = format!(
             "--name 127.0.0.1 --bind 127.0.0.1 --cluster-port {} --admin-port {} --transfer-port {} --sftp-port {}",
@@ -132,7 +134,8 @@ async fn queue_as2_message(scene: &Scene) -> Result<CountingPort> {
 
 /// A cluster that has every kind of integration, with work pending for each. Also returns each system's port.
 pub(crate) async fn production() -> Result<(Scene, Vec<(&'static str, CountingPort)>)> {
-    let (scene, mut ports) = (Scene::with_administrator(1, "administrator").await?, Vec::new());
+    let scene = Scene::with_administrator(1, "administrator").await?;
+    let mut ports = Vec::new();
     scene.run("tm stop --all").await?;
     for name in ["alice", "bob"] {
         scene.partner(name, &[]).await?;

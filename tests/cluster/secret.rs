@@ -117,7 +117,8 @@ async fn a_node_that_missed_the_rotation_is_reported_and_can_be_repaired() -> Re
     .await?;
     scene.cluster.nodes[2].kill()?;
 
-    let (file, dir) = (scene.cluster.nodes[0].dir.join("exported"), scene.cluster.nodes[2].dir.display().to_string());
+    let file = scene.cluster.nodes[0].dir.join("exported");
+    let dir = scene.cluster.nodes[2].dir.display().to_string();
     let file = file.display().to_string();
     scene.cluster.command(0, &["taeh", "export", "--out", &file]).await?;
     let refused = flotilla(&["taeh", "import", "--dir", &dir, &file])?;
@@ -141,8 +142,10 @@ async fn a_node_that_missed_the_rotation_is_reported_and_can_be_repaired() -> Re
 #[tokio::test]
 async fn a_user_supplied_secret_is_installed_in_a_running_cluster() -> Result<()> {
     let scene = Scene::start(1).await?;
-    let (other, place) = (tempfile::tempdir()?, tempfile::tempdir()?);
-    let (dir, file) = (other.path().join("n").display().to_string(), place.path().join("taeh").display().to_string());
+    let other = tempfile::tempdir()?;
+    let place = tempfile::tempdir()?;
+    let dir = other.path().join("n").display().to_string();
+    let file = place.path().join("taeh").display().to_string();
     let made = flotilla(&["init", "--dir", &dir, "--name", "localhost"])?;
     ensure!(made.status.success(), "{made:?}");
     let exported = flotilla(&["taeh", "export", "--dir", &dir, "--out", &file])?;
@@ -180,7 +183,10 @@ fn strangers(folder: &Path, owner: u32, found: &mut Vec<String>) -> Result<()> {
 fn files_repaired_by_root_stay_owned_by_the_service_user() -> Result<()> {
     let place = tempfile::tempdir()?;
     let path = |name: &str| place.path().join(name).display().to_string();
-    let (node, other, secret, ca) = (path("node"), path("other"), path("taeh"), path("ca.pem"));
+    let node = path("node");
+    let other = path("other");
+    let secret = path("taeh");
+    let ca = path("ca.pem");
     let run = |arguments: &[&str]| -> Result<()> {
         let output = flotilla(arguments)?;
         ensure!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));

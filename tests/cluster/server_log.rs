@@ -40,7 +40,8 @@ async fn the_merged_log_covers_all_nodes_and_reports_a_dead_node() -> Result<()>
     let of_event = log(&scene, 2, &["--contains", &format!("EVENT={event}")]).await?;
     ensure!(of_event.items.iter().any(|line| line.target == "flotilla::route"), "{:?}", of_event.items);
     // Paging returns the same lines.
-    let (mut paged, mut cursor) = (Vec::new(), None::<String>);
+    let mut paged = Vec::new();
+    let mut cursor = None::<String>;
     loop {
         let mut arguments = vec!["--limit", "7", "--level", "info"];
         arguments.extend(cursor.iter().flat_map(|cursor| ["--cursor", cursor.as_str()]));
@@ -123,7 +124,8 @@ async fn a_log_stream_resumes_on_another_node() -> Result<()> {
         }
         Ok(request.basic_auth(ADA, Some(ADAS_PASSWORD)).send().await?.error_for_status()?)
     };
-    let (mut answer, mut text) = (open(&scene, 0, None).await?, String::new());
+    let mut answer = open(&scene, 0, None).await?;
+    let mut text = String::new();
     let (name, _, data) = event(&mut answer, &mut text).await?;
     let nodes: Vec<LogSourceView> = serde_json::from_str(&data)?;
     assert_eq!((name.as_str(), nodes.len()), ("nodes", 3));
@@ -136,7 +138,8 @@ async fn a_log_stream_resumes_on_another_node() -> Result<()> {
     processed(&scene, 1, "d.txt").await?;
     scene.cluster.nodes[0].kill()?;
     // On the next node, no line is repeated and no line from a running node is missing.
-    let (mut answer, mut text) = (open(&scene, 2, Some(&id)).await?, String::new());
+    let mut answer = open(&scene, 2, Some(&id)).await?;
+    let mut text = String::new();
     let mut names = Vec::new();
     loop {
         let (name, _, data) = event(&mut answer, &mut text).await?;

@@ -271,7 +271,8 @@ async fn a_node_with_a_new_address_rejoins_even_if_the_primary_changed_too() -> 
     })
     .await?;
     let node = &mut scene.cluster.nodes[2];
-    let (port, free_port) = (node.ports.cluster.to_string(), (node.ports.cluster + 6).to_string());
+    let port = node.ports.cluster.to_string();
+    let free_port = (node.ports.cluster + 6).to_string();
     let settings = std::fs::read_to_string(node.config_file())?;
     std::fs::write(node.config_file(), settings.replace(&port, &free_port))?;
     node.start(&[])?;

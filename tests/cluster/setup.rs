@@ -52,7 +52,8 @@ async fn a_folder_can_be_initialised_only_once() -> Result<()> {
 #[test]
 fn an_interrupted_init_can_be_rerun_and_keeps_the_secret_and_ca() -> Result<()> {
     let place = tempfile::tempdir()?;
-    let (folder, file) = (place.path().join("flotilla"), place.path().join("taeh"));
+    let folder = place.path().join("flotilla");
+    let file = place.path().join("taeh");
     let dir = folder.display().to_string();
     let run = |arguments: &[&str]| -> Result<Value> {
         let output = flotilla(&[&["--json"], arguments].concat())?;

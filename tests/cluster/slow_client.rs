@@ -53,7 +53,8 @@ async fn upload_slowly(scene: Scene, piece_bytes: usize) -> Result<()> {
     .await?;
     ensure!(go_on.send(()).is_ok(), "the upload has ended before its last piece");
     let answer = sending.await??;
-    let (status, text) = (answer.status(), answer.text().await?);
+    let status = answer.status();
+    let text = answer.text().await?;
     ensure!(status == StatusCode::CREATED, "{status}: {text}");
 
     for index in 0..3 {

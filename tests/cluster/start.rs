@@ -28,7 +28,8 @@ struct Hosts {
 
 impl Hosts {
     fn new() -> Result<Self> {
-        let (folder, base_port) = (tempfile::tempdir()?, free_base_port(3)?);
+        let folder = tempfile::tempdir()?;
+        let base_port = free_base_port(3)?;
         fs::write(folder.path().join("secret"), "6f1c0e8a4b7d2c9e5a3f8b1d7e4c2a90\n")?;
         fs::write(folder.path().join("other-secret"), "0000e8a4b7d2c9e5a3f8b1d7e4c2a906f\n")?;
         fs::write(folder.path().join("password"), FIRST_PASSWORD)?;
@@ -200,7 +201,8 @@ async fn a_stop_signal_between_the_creation_and_the_start_ends_the_node() -> Res
     let mut hosts = Hosts::new()?;
     hosts.listed = 1;
     let mut process = hosts.command(0, 0, "secret").stderr(Stdio::piped()).spawn()?;
-    let (pid, log) = (Pid::from_child(&process), process.stderr.take().context("no log")?);
+    let pid = Pid::from_child(&process);
+    let log = process.stderr.take().context("no log")?;
     let process = hosts.processes[0].insert(process);
     let mut lines = BufReader::new(log).lines().map_while(Result::ok);
     ensure!(lines.any(|line| line.contains("created cluster")), "no cluster was created");

@@ -29,7 +29,8 @@ async fn every_node_reports_the_same_file_counts_per_account() -> Result<()> {
     assert_eq!((rows[0].1.count, rows[0].1.bytes, rows[0].1.processed), (2, 2000, 2));
     assert_eq!((rows[1].1.count, rows[1].1.failed), (1, 1));
     assert_eq!((found.transfers.count, found.transfers_complete_since), (3, None));
-    let (since, until) = (found.since.to_string(), found.until.to_string());
+    let since = found.since.to_string();
+    let until = found.until.to_string();
     let period = ["--per", "period", "--since", &since, "--until", &until];
     for index in 1..3 {
         assert_eq!(statistics(&scene, index, &period).await?, found);

@@ -62,7 +62,8 @@ async fn a_node_with_a_damaged_state_is_found_and_repaired_under_load() -> Resul
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let leader = scene.primary_as_seen_by(0).await?;
-    let (victim, witness) = ((leader + 1) % 3, (leader + 2) % 3);
+    let victim = (leader + 1) % 3;
+    let witness = (leader + 2) % 3;
     let victim_id = (victim + 1).to_string();
     let load = SteadyLoad::start(&scene, leader);
     load.more(5).await?;
@@ -111,7 +112,8 @@ async fn a_node_with_a_damaged_state_is_found_and_repaired_under_load() -> Resul
 async fn a_state_difference_is_reported_on_an_idle_cluster() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     let leader = scene.primary_as_seen_by(0).await?;
-    let (witness, victim) = ((leader + 1) % 3, (leader + 2) % 3);
+    let witness = (leader + 1) % 3;
+    let victim = (leader + 2) % 3;
     let victim_id = (victim + 1).to_string();
     scene.cluster.command(witness, &["sync", "repair", &victim_id]).await?;
     let snapshot =
@@ -143,7 +145,8 @@ async fn a_state_difference_is_reported_on_an_idle_cluster() -> Result<()> {
 async fn states_can_be_compared_and_repaired_on_an_idle_cluster() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     let leader = scene.primary_as_seen_by(0).await?;
-    let (other, third) = ((leader + 1) % 3, (leader + 2) % 3);
+    let other = (leader + 1) % 3;
+    let third = (leader + 2) % 3;
     let status = scene.cluster.command(other, &["sync", "status"]).await?;
     let status: SyncStatus = serde_json::from_value(status)?;
     ensure!(status.nodes.len() == 3 && status.pending_parameters.is_empty(), "{status:?}");

@@ -50,9 +50,11 @@ impl Terminal {
         let (pty, pts) = open()?;
         pty.resize(Size::new(rows, columns))?;
         let child = command.env("TERM", "xterm-256color").spawn(pts)?;
-        let (pty, parser) = (Arc::new(pty), Arc::new(Mutex::new(Parser::new(lines(rows), lines(columns), 0))));
+        let pty = Arc::new(pty);
+        let parser = Arc::new(Mutex::new(Parser::new(lines(rows), lines(columns), 0)));
         let reader = {
-            let (pty, parser) = (Arc::clone(&pty), Arc::clone(&parser));
+            let pty = Arc::clone(&pty);
+            let parser = Arc::clone(&parser);
             std::thread::spawn(move || {
                 let mut buffer = [0; 8192];
                 // Reading from the terminal fails when the program exits.

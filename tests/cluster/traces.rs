@@ -71,7 +71,8 @@ async fn one_trace_covers_an_upload_and_all_its_steps() -> Result<()> {
     let blob: ulid::Ulid = row.blob.parse()?;
     assert_eq!(row.trace, format!("{:032x}", blob.0), "the trace of a file has the id of its contents");
     let spans = spans_of(&collector, &row, &["upload", "store", "commit", "event", "step", "step"]).await?;
-    let (upload, event) = (named(&spans, "upload")?, named(&spans, "event")?);
+    let upload = named(&spans, "upload")?;
+    let event = named(&spans, "event")?;
     assert_eq!(upload.parent(), "", "the first span");
     for below in ["store", "commit", "event"] {
         assert_eq!(named(&spans, below)?.parent(), upload.id(), "{below}");
@@ -175,7 +176,9 @@ async fn a_trace_follows_the_work_to_another_node() -> Result<()> {
     let worker_node = row.worker_node.context("no worker")?;
     assert_ne!(worker_node, row.node, "{row:?}");
     let spans = spans_of(&collector, &row, &["upload", "store", "commit", "event", "step"]).await?;
-    let (upload, event, step) = (named(&spans, "upload")?, named(&spans, "event")?, named(&spans, "step")?);
+    let upload = named(&spans, "upload")?;
+    let event = named(&spans, "event")?;
+    let step = named(&spans, "step")?;
     assert_on_node(upload, row.node);
     assert_on_node(event, worker_node);
     assert_on_node(step, worker_node);
@@ -206,7 +209,9 @@ async fn an_application_event_continues_the_trace_of_its_publisher() -> Result<(
         Ok((spans.len() == 3).then_some(spans))
     })
     .await?;
-    let (publish, event, step) = (named(&spans, "publish")?, named(&spans, "event")?, named(&spans, "step")?);
+    let publish = named(&spans, "publish")?;
+    let event = named(&spans, "event")?;
+    let step = named(&spans, "step")?;
     assert_eq!((event.parent(), step.parent()), (publish.id(), event.id()));
     assert_on_node(publish, NodeId(2));
     assert_eq!(publish.number("flotilla.event"), Some(id));

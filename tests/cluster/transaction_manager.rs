@@ -42,7 +42,8 @@ async fn a_stopped_transaction_manager_leaves_the_work_to_other_nodes() -> Resul
 
 #[tokio::test]
 async fn work_that_does_not_finish_in_time_returns_to_the_queue() -> Result<()> {
-    let (commands, seen) = (tempfile::tempdir()?, tempfile::tempdir()?);
+    let commands = tempfile::tempdir()?;
+    let seen = tempfile::tempdir()?;
     std::os::unix::fs::symlink("/bin/sh", commands.path().join("sh"))?;
     let variable = ("FLOTILLA_NODE__COMMANDS_DIR".to_owned(), commands.path().display().to_string());
     let scene = Scene::start_with(1, &[variable]).await?;

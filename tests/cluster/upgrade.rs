@@ -14,7 +14,8 @@ async fn a_load_balancer_notices_a_stop_before_the_port_closes() -> Result<()> {
     scene.cluster.command(0, &["param", "set", "Http.ShutdownDelay", "4"]).await?;
     scene.converged().await?;
     let node = &scene.cluster.nodes[1];
-    let (client, health) = (scene.cluster.client(), format!("{}/readyz", node.admin_url()));
+    let client = scene.cluster.client();
+    let health = format!("{}/readyz", node.admin_url());
     node.terminate()?;
     wait_until("the node is not ready any more", DEADLINE, async || {
         Ok((client.get(&health).send().await?.status() == StatusCode::SERVICE_UNAVAILABLE).then_some(()))

@@ -21,7 +21,8 @@ fn run_in(zone: &str, scene: &Scene, line: &str) -> Result<Output> {
 /// Standard output and standard error of a command that must succeed.
 fn printed(scene: &Scene, line: &str) -> Result<(String, String)> {
     let Output { status, stdout, stderr } = run(scene, line)?;
-    let (out, remarks) = (String::from_utf8(stdout)?, String::from_utf8(stderr)?);
+    let out = String::from_utf8(stdout)?;
+    let remarks = String::from_utf8(stderr)?;
     ensure!(status.success(), "{line}: {remarks}");
     Ok((out, remarks))
 }

@@ -14,7 +14,8 @@ impl User {
     fn ends_with(&self, code: i32, line: &str, wanted: &str) -> Result<String> {
         let words: Vec<_> = line.split(' ').chain(self.0.iter().map(String::as_str)).collect();
         let output = flotilla(&words)?;
-        let (out, error) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+        let out = String::from_utf8_lossy(&output.stdout);
+        let error = String::from_utf8_lossy(&output.stderr);
         let is_expected = output.status.code() == Some(code) && (out.contains(wanted) || error.contains(wanted));
         ensure!(is_expected, "{line}: {}, without {wanted:?} or code {code}:\n{out}{error}", output.status);
         Ok(out.into_owned())
@@ -81,7 +82,8 @@ async fn the_shared_verbs_work_and_wait_for_approvals() -> Result<()> {
     local.run("approval enable")?;
     let password_file = tempfile::NamedTempFile::new()?;
     std::fs::write(password_file.path(), ADAS_PASSWORD)?;
-    let (url, ca) = (node.admin_url(), node.authority_file().display().to_string());
+    let url = node.admin_url();
+    let ca = node.authority_file().display().to_string();
     let password = password_file.path().display().to_string();
     let user = |name| {
         User(["--url", &url, "--ca", &ca, "--user", name, "--password-file", &password].map(String::from).into())
@@ -90,7 +92,8 @@ async fn the_shared_verbs_work_and_wait_for_approvals() -> Result<()> {
 }
 
 fn add_refuses_a_name_that_exists(user: &User, folder: &str) -> Result<()> {
-    let (site, key) = (format!("file://{folder} timeout=7s"), format!("{folder}/own.asc"));
+    let site = format!("file://{folder} timeout=7s");
+    let key = format!("{folder}/own.asc");
     for (noun, name, first, second) in [
         ("group", "banks", "--notes first", "--notes second"),
         ("site", "bank", site.as_str(), "--server sftp://127.0.0.1:1 user=acme"),
@@ -161,7 +164,8 @@ fn changes_wait_for_an_approval(reader: &User, ada: &User, bob: &User) -> Result
         ("account disable ann", "account show ann"),
     ];
     for (index, (line, show)) in changes.into_iter().enumerate() {
-        let (request, state) = (index + 1, || reader.run(show).ok());
+        let request = index + 1;
+        let state = || reader.run(show).ok();
         let before = state();
         ada.ends_with(4, line, &format!("request {request}"))?;
         assert_eq!(state(), before, "{line}");

@@ -183,10 +183,12 @@ fn signed_by(authority: &Authority) -> Result<rustls::ServerConfig> {
 #[tokio::test]
 async fn a_receiver_with_a_company_ca_certificate_is_trusted_without_a_restart() -> Result<()> {
     let scene = Scene::start(1).await?;
-    let (company, other) = (authority("Company CA")?, authority("Other CA")?);
+    let company = authority("Company CA")?;
+    let other = authority("Other CA")?;
     let receivers = [&company, &other].map(|authority| Receiver::start_secure(OK, signed_by(authority)?));
     let [by_list, by_step] = receivers;
-    let (by_list, by_step) = (by_list?, by_step?);
+    let by_list = by_list?;
+    let by_step = by_step?;
     let dir = tempfile::tempdir()?;
     let file = |name: &str, authority: &Authority| -> Result<String> {
         let file = dir.path().join(name);

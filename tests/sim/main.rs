@@ -100,7 +100,8 @@ fn check_same(seeds: [u64; 2], joined_by: JoinedBy) {
         simulation::run(seed, joined_by).unwrap_or_else(|failure| panic!("seed {seed}: {}", failure.violation))
     };
     let [one, other] = seeds.map(|seed| {
-        let (first, second) = (run(seed), run(seed));
+        let first = run(seed);
+        let second = run(seed);
         if let Some((line, one, other)) = first.difference(&second) {
             panic!("seed {seed} differs at event {line}:\n{one}\n{other}");
         }

@@ -80,7 +80,8 @@ fn check(world: &World, up: &[NodeId]) -> Result<(), String> {
     let running = world.running();
     for node in up {
         let Some(process) = running.get(node) else { return Err(format!("node {node} does not run")) };
-        let (status, view) = (process.consensus.status(), process.consensus.view());
+        let status = process.consensus.status();
+        let view = process.consensus.view();
         let voters: BTreeSet<NodeId> = status.voters.keys().copied().collect();
         check_voters(&world.layout, &voters).map_err(|reason| format!("{reason}: {status:#?}"))?;
         let has_leaver = view.state.members.values().any(|member| member.leaving.is_some());

@@ -198,7 +198,8 @@ pub(crate) async fn check_end(world: &Arc<World>) {
             world.check(&context, Err(format!("it is at {}, but {highest} was applied before", view.index)));
         }
     }
-    let (indices, terms) = (world.oracles.digests.count(), world.oracles.leaders.terms());
+    let indices = world.oracles.digests.count();
+    let terms = world.oracles.leaders.terms();
     let steps = world.oracles.work.begun();
     world.note(format!("{indices} indices were seen, {terms} terms had a leader, {steps} steps were begun"));
     if indices < 20 || terms == 0 || steps == 0 {

@@ -190,7 +190,8 @@ impl World {
 
     /// Starts a worker's step, which ends when the returned value is dropped.
     pub(crate) fn begin_effect(self: &Arc<Self>, process: &Process, work: &WorkItem, step: u32) -> RunningEffect {
-        let (event, attempt) = (work.event.id, work.lease.attempt);
+        let event = work.event.id;
+        let attempt = work.lease.attempt;
         self.note(format!("node {} begins step {step} of event {event}, attempt {attempt}", process.node));
         let (number, result) = self.oracles.work.begins(process.node, process.session, work);
         self.check("work", result);

@@ -79,7 +79,8 @@ pub(crate) const ZONE_CASES: [ZoneCase; 13] = [
 
 pub(crate) async fn live(world: &Arc<World>, case: ZoneCase) {
     form_cluster(world).await;
-    let (delay_min, delay_max) = (Duration::from_millis(2), Duration::from_millis(3));
+    let delay_min = Duration::from_millis(2);
+    let delay_max = Duration::from_millis(3);
     world.wires.set_faults(LinkFaults { delay_min, delay_max, losses_per_mille: 0 });
     let load = Load::start(world);
     sleep(Duration::from_millis(1_000 + random_below(500))).await;
@@ -109,7 +110,8 @@ async fn fail_over(world: &Arc<World>, case: ZoneCase) -> Result<(), String> {
         sleep(TCP_STALLS_AFTER).await;
         ZoneFault::CutOutward.strike(world, case.zone);
     }
-    let (lost, others) = (world.layout.nodes_in(case.zone), world.layout.nodes_outside(case.zone));
+    let lost = world.layout.nodes_in(case.zone);
+    let others = world.layout.nodes_outside(case.zone);
     let knows_loss = |node: &NodeId| {
         let view = world.running()[node].consensus.view();
         view.state.members.values().all(|member| member.is_up() != lost.contains(&member.id))
@@ -143,7 +145,8 @@ async fn fail_over(world: &Arc<World>, case: ZoneCase) -> Result<(), String> {
 
 /// Holds back the primary's messages to the second zone, until the witness has a longer log than that zone's nodes.
 async fn put_witness_ahead(world: &Arc<World>) -> Result<(), String> {
-    let (primary, behind) = (world.running()[&NodeId(1)].consensus.clone(), world.layout.nodes_in(SECOND));
+    let primary = world.running()[&NodeId(1)].consensus.clone();
+    let behind = world.layout.nodes_in(SECOND);
     behind.iter().for_each(|node| world.wires.cut(NodeId(1), *node));
     // Messages that are under way still arrive.
     sleep(Duration::from_millis(5)).await;

@@ -31,7 +31,8 @@ fn address(node: NodeId) -> PeerAddress {
 impl Cluster {
     /// Forms the cluster. The links are slowed down only afterwards.
     pub(crate) async fn form(shape: Shape) -> Self {
-        let (network, traffic) = (SimNetwork::new(), Arc::<Traffic>::default());
+        let network = SimNetwork::new();
+        let traffic = Arc::<Traffic>::default();
         let mut nodes = Vec::new();
         for number in 1..=shape.members {
             nodes.push(start(NodeId(number), &network, &traffic).await);
@@ -67,7 +68,8 @@ async fn start(node: NodeId, network: &SimNetwork, traffic: &Arc<Traffic>) -> Co
 
 /// The commands that an upload depends on: members, an account and a route.
 fn commands(members: u64) -> Vec<Command> {
-    let (name, now_ms) = ("sizing".to_owned(), NOW_MS);
+    let name = "sizing".to_owned();
+    let now_ms = NOW_MS;
     let mut commands = vec![Command::Members(CreateCluster { id: 1, name, parameters: Vec::new(), now_ms })];
     for number in 1..=members {
         let token = (number > 1).then_some(Sha256([number as u8; 32]));

@@ -46,9 +46,11 @@ struct PerSecond {
 }
 
 async fn per_second(cluster: &Cluster, during: impl Future<Output = ()>) -> PerSecond {
-    let ((messages, bytes), begun) = (cluster.traffic.so_far(), Instant::now());
+    let (messages, bytes) = cluster.traffic.so_far();
+    let begun = Instant::now();
     during.await;
-    let (seconds, (messages_now, bytes_now)) = (begun.elapsed().as_secs_f64(), cluster.traffic.so_far());
+    let seconds = begun.elapsed().as_secs_f64();
+    let (messages_now, bytes_now) = cluster.traffic.so_far();
     PerSecond {
         messages: (messages_now - messages) as f64 / seconds,
         bytes: (bytes_now - bytes) as f64 / seconds,
@@ -76,7 +78,8 @@ async fn transfer(consensus: Consensus, node: u64, number: u64, members: u64) ->
     let applied = consensus.propose(stored(node, number, members)).await.unwrap();
     let latency = begun.elapsed();
     applied.outcome.unwrap();
-    let (node_id, session) = (NodeId(node), SessionId(node));
+    let node_id = NodeId(node);
+    let session = SessionId(node);
     let claim = Command::Queue(Claim { node: node_id, session, count: 8, steal_after_ms: 60_000, now_ms: NOW_MS });
     let claimed = consensus.propose(claim).await.unwrap().outcome.unwrap();
     let Outcome::Claimed { leases, .. } = claimed else { panic!("{claimed:?}") };
@@ -106,7 +109,8 @@ fn stored(node: u64, number: u64, members: u64) -> Command {
 }
 
 fn result(event: flotilla_model::EventId, attempt: u32) -> WorkResult {
-    let (worker, kind) = (WorkerId(1), "checksum".to_owned());
+    let worker = WorkerId(1);
+    let kind = "checksum".to_owned();
     let detail = "2cf24dba5fb0a30e26e83b2ac5b9e29e1b161e5c1fa7425e73043362938b9824".to_owned();
     let result = StepResult::Succeeded { detail };
     let step =

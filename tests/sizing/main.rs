@@ -30,7 +30,8 @@ fn the_sizing_model_holds() {
     for members in members.split(',').map(|members| members.parse().unwrap()) {
         for link_ms in LINKS_MS {
             let shape = Shape { members, one_way: Duration::from_millis(link_ms) };
-            let (measured, expected) = (measure(shape), Expected::of(shape));
+            let measured = measure(shape);
+            let expected = Expected::of(shape);
             println!(
                 "{members:>7} {:>6} {link_ms:>4} ms | {:>7.1} {:>7.1} | {:>9.0} {:>9.0} | {:>9.0} {:>9.0}",
                 shape.voters(),

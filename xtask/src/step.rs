@@ -69,10 +69,12 @@ impl RunningStep {
 
 /// Like [`run`], for a step that runs concurrently with others. Its output is shown only if it fails.
 pub(crate) fn run_quietly(name: &str, mut command: Command) -> Result<()> {
-    let (line, started) = (describe(&command), Instant::now());
+    let line = describe(&command);
+    let started = Instant::now();
     let output = command.output().with_context(|| format!("{name}: cannot start {line}"))?;
     if !output.status.success() {
-        let (out, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+        let out = String::from_utf8_lossy(&output.stdout);
+        let errors = String::from_utf8_lossy(&output.stderr);
         bail!("{name} exited with {}\n{out}{errors}repeat it with: {line}", output.status);
     }
     println!("==> {name}: passed in {:.1} s", started.elapsed().as_secs_f64());

@@ -61,7 +61,8 @@ mod tests {
         let own_fields = [1, 2, 7, 5, 1, 1, 0xac, 2, 0xab, 2, 1, 2, 1, 0, 9];
         // Worker stall, round-trip time, clock.
         let further = [0x90, 3, 1, 0xac, 2, 1, 0x80, 0xd0, 0x95, 0xff, 0xbc, 0x31];
-        let (current, contacts) = ([1, 0xab, 2, 7], [1, 90, 1]);
+        let current = [1, 0xab, 2, 7];
+        let contacts = [1, 90, 1];
         assert_eq!(bytes, [&own_fields[..], &further, &current, &contacts].concat());
         assert_eq!(decode(&bytes).unwrap(), heartbeat);
         bytes.extend_from_slice(b"of the future");

@@ -77,7 +77,8 @@ impl MeshLinks for Links {
             levels.iter().filter(|(_, level)| level.is_connected()).map(|(node, _)| *node).collect()
         };
         for node in connected {
-            let (mesh, body) = (self.mesh.clone(), body.clone());
+            let mesh = self.mesh.clone();
+            let body = body.clone();
             // The task ends no later than the deadline.
             self.runtime.spawn(async move {
                 if let Err(error) = mesh.call(node, TrafficClass::Liveness, body, HEARTBEAT_DEADLINE).await {

@@ -49,7 +49,8 @@ impl AcmePorts {
         let pause_ms = AcmeCore::pause_ms(&wanted, &refusal);
         tracing::warn!(alias, reason = refusal.reason, pause_ms, "the CA did not issue a certificate");
         let now_ms = self.clock.now().unix_ms;
-        let (version, next_ms) = (wanted.version, now_ms.saturating_add(pause_ms));
+        let version = wanted.version;
+        let next_ms = now_ms.saturating_add(pause_ms);
         let change = AcmeChange::Failed { version, reason: refusal.reason, next_ms };
         let command = Command::Trust(ChangeAcmeCertificate { alias: alias.to_owned(), change, now_ms });
         // A rejected command counts as recorded: the settings have changed in the meantime, and the log takes precedence.
@@ -71,7 +72,9 @@ impl AcmeActor {
     }
 
     fn install(&mut self, alias: String, issue: AcmeIssue, ctx: &mut Ctx<'_, Self>) {
-        let (port, name, fingerprint) = (Arc::clone(&self.ports.orders), alias.clone(), issue.fingerprint.clone());
+        let port = Arc::clone(&self.ports.orders);
+        let name = alias.clone();
+        let fingerprint = issue.fingerprint.clone();
         ctx.offload(async move { port.install(name, issue).await }, move |acme, answer, _| {
             match &answer {
                 Ok(()) => tracing::info!(alias, fingerprint, "installed the issued certificate in this node's store"),
@@ -88,7 +91,8 @@ impl Supervised for AcmeActor {
     type Status = AcmeStatus;
 
     fn turn(&mut self, _cause: Cause, ctx: &mut Ctx<'_, Self>) {
-        let (view, is_primary) = (self.ports.log.view(), self.ports.raft.status().is_primary);
+        let view = self.ports.log.view();
+        let is_primary = self.ports.raft.status().is_primary;
         let now = self.ports.clock.now();
         self.core.on_clock(clock_error_ms(now.unix_ms, &self.ports.beats.clocks_ms()).is_some());
         for effect in self.core.decide(&view.state, is_primary, now) {

@@ -54,7 +54,8 @@ fn orders(effects: &[Effect]) -> usize {
 #[test]
 fn the_primary_orders_one_certificate_at_a_time() {
     let mut cluster = Cluster::new(2);
-    let (mut primary, mut other) = (core(1), core(2));
+    let mut primary = core(1);
+    let mut other = core(2);
     assert_eq!(primary.decide(cluster.state(), true, at(0)), []);
     want(&mut cluster, "a.example");
     assert_eq!(orders(&other.decide(cluster.state(), false, at(0))), 0);

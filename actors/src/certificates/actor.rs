@@ -79,7 +79,9 @@ impl CertificatesActor {
 
     fn publish(&mut self, trust: Trust, ctx: &mut Ctx<'_, Self>) {
         let store = Arc::clone(&self.ports.store);
-        let (alias, authorities, revoked) = (trust.alias.clone(), trust.authorities.len(), trust.revoked.len());
+        let alias = trust.alias.clone();
+        let authorities = trust.authorities.len();
+        let revoked = trust.revoked.len();
         ctx.offload(in_time(async move { store.publish(trust).await }), move |certificates, answer, _| {
             match &answer {
                 Ok(CredentialReport { fingerprint, .. }) => {

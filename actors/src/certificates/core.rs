@@ -299,7 +299,8 @@ impl CertificatesCore {
     }
 
     fn renew(&mut self, state: &State, now: Now) -> Option<Effect> {
-        let (wanted, stored) = (self.wanted.as_ref()?, self.stored.as_ref()?);
+        let wanted = self.wanted.as_ref()?;
+        let stored = self.stored.as_ref()?;
         // Only a fresh read of the store shows what is due.
         if self.jobs.renewing.is_some() || self.must_inspect || self.jobs.is_inspecting {
             return None;
@@ -344,7 +345,8 @@ impl CertificatesCore {
         let due = stored.certificates.iter().filter(is_due).map(|certificate| (certificate, turn_of(certificate)));
         let due = due.filter(|(_, turn)| *turn != RenewalRole::Wait);
         let (due, turn) = due.min_by_key(|(certificate, _)| rank(&certificate.record.alias))?;
-        let (alias, life_ms) = (due.record.alias.clone(), life_of(due).length_ms());
+        let alias = due.record.alias.clone();
+        let life_ms = life_of(due).length_ms();
         self.jobs.renewing = Some((alias.clone(), life_ms));
         Some(match turn {
             RenewalRole::Adopt(from) => Effect::AdoptCertificate(alias, from),
@@ -383,7 +385,8 @@ impl CertificatesCore {
         if let Some(own) = &stored.authority {
             let life = ValidityPeriod { from_ms: own.not_before_ms, to_ms: own.not_after_ms };
             self.status.authority_renewal_due_ms = Some(life.renewal_due_ms());
-            let (name, fingerprint) = (AUTHORITY.to_owned(), own.authority.fingerprint.clone());
+            let name = AUTHORITY.to_owned();
+            let fingerprint = own.authority.fingerprint.clone();
             endings.push(MonitoredCertificate { name, fingerprint, life, is_renewable: true, ports: Vec::new() });
         }
         endings.retain(|ending| !renews_in_time(state, &ending.name, now.unix_ms));

@@ -76,7 +76,8 @@ impl Supervised for ConfigSyncActor {
 /// Starts the config sync actor.
 pub fn start(supervisor: &Supervisor, ports: ConfigSyncPorts) -> Result<ActorHandle<ConfigSyncStatus>, SpawnError> {
     let factory = move || {
-        let (drift, agreed) = (DriftDetector::default(), BTreeMap::new());
+        let drift = DriftDetector::default();
+        let agreed = BTreeMap::new();
         ConfigSyncActor { ports: ports.clone(), drift, agreed }
     };
     supervisor.spawn("config-sync", Policy::ordinary("control").with_tick(TICK), factory)

@@ -89,7 +89,9 @@ impl Supervised for FailoverActor {
     type Status = FailoverStatus;
 
     fn turn(&mut self, cause: Cause, ctx: &mut Ctx<'_, Self>) {
-        let (view, raft, links) = (self.ports.log.view(), self.ports.raft.status(), self.ports.links.links());
+        let view = self.ports.log.view();
+        let raft = self.ports.raft.status();
+        let links = self.ports.links.links();
         self.log_links(&links);
         let patience = self.patience.read(&view.state, self.config.node, |parameters| DetectorSettings {
             connection_timeout_ms: u64::try_from(parameters.cluster_connection_timeout().as_millis())

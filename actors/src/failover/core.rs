@@ -266,7 +266,8 @@ impl FailoverCore {
         let raft = observed.raft;
         let candidate = |node: &NodeId| {
             if *node == self.config.node {
-                let (last_log_index, fitness) = (raft.last_log_index, observed.fitness);
+                let last_log_index = raft.last_log_index;
+                let fitness = observed.fitness;
                 let majority_round_trip_us = to_majority(*node, &raft.voters, observed.links);
                 return Some(Candidate { node: *node, last_log_index, fitness, majority_round_trip_us });
             }

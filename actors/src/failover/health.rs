@@ -84,7 +84,8 @@ impl Track {
 
     /// Restarts the timers of earlier observations, because this node was paused while its peers kept running.
     pub(crate) fn on_woken(&mut self, now_ms: u64) {
-        (self.seen_ms, self.reached_ms) = (now_ms, now_ms);
+        self.seen_ms = now_ms;
+        self.reached_ms = now_ms;
     }
 
     fn is_unheard(&self) -> bool {

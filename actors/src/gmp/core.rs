@@ -142,7 +142,9 @@ impl PoolCore {
 
     /// Sets the target number of workers, whether this node claims events, and the lease timeout.
     pub fn on_settings(&mut self, target: u32, claims: bool, lease_timeout_ms: u64) {
-        (self.target, self.claims, self.lease_timeout_ms) = (target, claims, lease_timeout_ms);
+        self.target = target;
+        self.claims = claims;
+        self.lease_timeout_ms = lease_timeout_ms;
     }
 
     /// Whether the next decision may renew leases. If so, the caller should first report which leases are overdue.

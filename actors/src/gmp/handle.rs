@@ -68,7 +68,9 @@ impl Gmp {
             supervisor: supervisor.clone(),
             threads,
         };
-        let (log, core, tools) = (Arc::clone(&parts.log), Arc::clone(&parts.core), parts.tools.clone());
+        let log = Arc::clone(&parts.log);
+        let core = Arc::clone(&parts.core);
+        let tools = parts.tools.clone();
         let upload_log = Arc::new(UploadLog { log, core, tools });
         let policy = Policy::critical("gmp-pool").with_tick(TICK);
         let pool = supervisor.spawn("gmp-pool", policy, move || Pool::new(parts.clone()))?;

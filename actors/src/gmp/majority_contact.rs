@@ -27,7 +27,8 @@ impl MajorityContact {
 
     /// Handles a restart of the shell, which loses all pending responses.
     pub(crate) fn on_restart(&mut self) {
-        (self.entry, self.is_asking) = (None, false);
+        self.entry = None;
+        self.is_asking = false;
     }
 
     fn is_due(&self, now: Now) -> bool {
@@ -38,7 +39,8 @@ impl MajorityContact {
     pub(crate) fn begins_to_ask(&mut self, now: Now) -> bool {
         let asks = self.is_due(now) && !self.is_asking && now.monotonic_ms >= self.ask_not_before_ms;
         if asks {
-            (self.is_asking, self.ask_not_before_ms) = (true, now.monotonic_ms + ASK_AGAIN_MS);
+            self.is_asking = true;
+            self.ask_not_before_ms = now.monotonic_ms + ASK_AGAIN_MS;
         }
         asks
     }

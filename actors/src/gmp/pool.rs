@@ -130,7 +130,8 @@ impl Pool {
             self.set_alarm(delay_ms, ctx);
         }
         if asks {
-            let (log, patience) = (Arc::clone(&self.parts.log), Duration::from_millis(self.fence_ms));
+            let log = Arc::clone(&self.parts.log);
+            let patience = Duration::from_millis(self.fence_ms);
             let asking = async move { tokio::time::timeout(patience, log.probe_majority()).await.ok()?.ok() };
             ctx.offload(asking, move |pool, latest, _| {
                 pool.parts.core.lock().on_contact(latest.as_ref(), now.monotonic_ms);
@@ -177,7 +178,8 @@ impl Pool {
     }
 
     fn load(&self, state: &State, now: Now) -> Load {
-        let (queue, supply) = (&self.parts.queue, ClaimableEvents::read(state, &self.parts.config, now));
+        let queue = &self.parts.queue;
+        let supply = ClaimableEvents::read(state, &self.parts.config, now);
         Load {
             busy: queue.busy().saturating_sub(self.substitutes),
             waiting: queue.queued() + supply.open(),
@@ -227,7 +229,8 @@ impl Pool {
         }
         ctx.spawn(tokio::time::sleep(LOOK_EVERY), |pool, (), ctx| {
             pool.looks_after_workers = false;
-            let (queue, now) = (&pool.parts.queue, Instant::now());
+            let queue = &pool.parts.queue;
+            let now = Instant::now();
             queue.workers.lock().values().for_each(|worker| worker.slot.give_up_if_overdue(now));
             let slow =
                 queue.workers.lock().values().filter(|one| one.slot.has_delivered_for(SLOW_DELIVERY, now)).count();
@@ -271,7 +274,8 @@ impl Pool {
 
     fn start_worker(&self, id: WorkerId) -> Result<WorkerEntry, SpawnError> {
         let slot = Arc::new(Slot::new(id));
-        let (at, tools) = (Arc::clone(&slot), self.parts.tools.clone());
+        let at = Arc::clone(&slot);
+        let tools = self.parts.tools.clone();
         let group = format!("gmp-{}", id.0 % self.parts.threads.max(1));
         let factory = move || Worker { slot: Arc::clone(&at), tools: tools.clone() };
         let handle = self.parts.supervisor.spawn(&format!("gmp-worker-{}", id.0), worker_policy(&group), factory)?;
@@ -336,7 +340,8 @@ impl Supervised for Pool {
 
     fn changes(&self) -> Vec<Changes> {
         // Under load there are thousands of entries a second, and many of them bring no work for this node.
-        let (log, node) = (Arc::clone(&self.parts.log), self.parts.config.node);
+        let log = Arc::clone(&self.parts.log);
+        let node = self.parts.config.node;
         let has_work = move || {
             let state = &log.view().state;
             queue::ready_for(state, node) > 0 || state.queue.leased_to(node).next().is_some()

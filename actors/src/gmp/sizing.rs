@@ -148,7 +148,9 @@ mod tests {
 
     #[test]
     fn the_pool_grows_in_steps_of_fifty_percent_up_to_its_maximum() {
-        let (mut sizer, mut size, mut sizes) = (Sizer::default(), 4, Vec::new());
+        let mut sizer = Sizer::default();
+        let mut size = 4;
+        let mut sizes = Vec::new();
         for round in 0..50 {
             let next = sizer.decide(BOUNDS, short(size), 1_000 + round * 100);
             if next != size {

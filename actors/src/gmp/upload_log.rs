@@ -30,7 +30,8 @@ struct JoinedRound<'a> {
 impl Drop for JoinedRound<'_> {
     fn drop(&mut self) {
         let unknown = || Err(ProposalError::Unknown { reason: "the upload has stopped waiting".to_owned() });
-        let (answer, tools) = (self.answer.take().unwrap_or_else(unknown), &self.log.tools);
+        let answer = self.answer.take().unwrap_or_else(unknown);
+        let tools = &self.log.tools;
         self.log.core.lock().on_answer(self.id, answer, tools.clock.now());
         tools.queue.wake_pool();
     }
@@ -53,7 +54,8 @@ fn may_start_route(state: &State, account: &AccountName, path: &FilePath) -> boo
 
 impl UploadLog {
     fn round_after(&self, command: &Command) -> Option<(u64, Arc<[Command]>)> {
-        let ((account, path), view) = (new_name(command)?, self.log.view());
+        let (account, path) = new_name(command)?;
+        let view = self.log.view();
         // A command in a format that the cluster does not use yet would have the whole entry rejected.
         view.state.check_formats(command).ok()?;
         let starts_route = may_start_route(&view.state, &account, &path);

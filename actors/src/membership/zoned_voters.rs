@@ -197,7 +197,8 @@ mod tests {
 
     #[test]
     fn random_layouts_stay_balanced_while_nodes_fail_and_return() {
-        let (zones, mut random) = (zones(), StdRng::seed_from_u64(1));
+        let zones = zones();
+        let mut random = StdRng::seed_from_u64(1);
         for _ in 0..400 {
             let mut places = "ab".to_owned();
             places.extend((0..random.random_range(0..6)).map(|_| char::from(b"aaabbcd"[random.random_range(0..7)])));

@@ -26,7 +26,8 @@ pub(crate) fn calmed(changes: Changes, calm: Duration) -> Changes {
 
 /// Reports only changes to the cluster's [settings](flotilla_model::State::settings_digest). The actor sees other changes at its next tick.
 pub(crate) fn settings_changes(log: &Arc<dyn ReplicatedLog>) -> Changes {
-    let (changes, log) = (calmed(log.changes(), CALM), Arc::clone(log));
+    let changes = calmed(log.changes(), CALM);
+    let log = Arc::clone(log);
     let mut seen = None;
     Box::pin(changes.filter(move |()| {
         let digest = log.view().state.settings_digest();
@@ -36,7 +37,8 @@ pub(crate) fn settings_changes(log: &Arc<dyn ReplicatedLog>) -> Changes {
 
 /// Reports only jumps of the log's time, as when a node catches up or an administrator sets the time.
 pub(crate) fn time_jumps(log: &Arc<dyn ReplicatedLog>) -> Changes {
-    let (changes, log) = (calmed(log.changes(), CALM), Arc::clone(log));
+    let changes = calmed(log.changes(), CALM);
+    let log = Arc::clone(log);
     let mut seen_ms = 0;
     Box::pin(changes.filter(move |()| {
         let clock_ms = log.view().state.clock_ms();

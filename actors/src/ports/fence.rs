@@ -106,7 +106,8 @@ impl Fence {
 
     /// Sets the closing time, on the monotonic clock. Stop the runs that have lost their lease first.
     pub fn close_at(&self, monotonic_ms: u64) {
-        let (inside, now_ms) = (&self.inside, self.clock.monotonic_ms());
+        let inside = &self.inside;
+        let now_ms = self.clock.monotonic_ms();
         if let Some(closed_ms) = now_ms.checked_sub(inside.closes_ms.load(Ordering::Acquire)) {
             inside.closed_ms.fetch_add(closed_ms, Ordering::AcqRel);
         }

@@ -111,7 +111,8 @@ impl Progress {
     /// A step waits behind a closed fence. A stopped run never continues, and the caller drops it.
     pub(crate) async fn guard<F: Future>(&self, run: F) -> F::Output {
         let progress = self.clone();
-        let (permit, mut run) = (WorkPermit::new(move || progress.may_continue()), pin!(run));
+        let permit = WorkPermit::new(move || progress.may_continue());
+        let mut run = pin!(run);
         loop {
             if let Some(outcome) = permit.run(run.as_mut()).await {
                 return outcome;
@@ -208,7 +209,8 @@ mod tests {
     fn a_step_that_has_waited_behind_the_fence_gets_that_time_back() {
         let progress = Progress::unwatched();
         progress.begin(0, false, BETWEEN_STEPS).unwrap();
-        let (due, closed_before) = (progress.noted.lock().overdue_at, progress.fence.time_closed());
+        let due = progress.noted.lock().overdue_at;
+        let closed_before = progress.fence.time_closed();
         assert!(progress.is_overdue(due));
         progress.fence.close_at(0);
         while progress.fence.time_closed() == closed_before {}

@@ -99,10 +99,13 @@ impl Supervised for RotationActor {
     type Status = RotationStatus;
 
     fn turn(&mut self, _cause: Cause, ctx: &mut Ctx<'_, Self>) {
-        let (view, is_primary) = (self.ports.log.view(), self.ports.raft.status().is_primary);
+        let view = self.ports.log.view();
+        let is_primary = self.ports.raft.status().is_primary;
         let in_force = self.ports.secrets.in_force();
         let Some(effect) = self.core.decide(&view.state, is_primary, in_force, self.ports.clock.now()) else { return };
-        let (ports, node, job) = (self.ports.clone(), self.node, effect.clone());
+        let ports = self.ports.clone();
+        let node = self.node;
+        let job = effect.clone();
         ctx.offload(async move { ports.carry_out(node, &job).await }, move |rotation, outcome, _| {
             match &outcome {
                 Ok(()) => tracing::info!(step = name(&effect), "rotating the cluster secret"),

@@ -112,7 +112,8 @@ impl<A: Supervised> Ctx<'_, A> {
 
     /// Wakes the actor at each change, until the stream or the incarnation ends.
     pub(super) fn wake_on(&mut self, mut changes: Changes) {
-        let (address, link) = (self.context.address(), Arc::clone(self.link));
+        let address = self.context.address();
+        let link = Arc::clone(self.link);
         let follow = async move {
             while changes.next().await.is_some() {
                 link.send(Signal::Change, &address);

@@ -48,7 +48,8 @@ struct Incarnation<A: Supervised> {
 impl<A: Supervised> Supervision<A> {
     /// Runs until the actor finishes or is stopped.
     pub(super) async fn run(mut self) {
-        let (mut budget, born) = (Budget::new(self.policy.restart), Instant::now());
+        let mut budget = Budget::new(self.policy.restart);
+        let born = Instant::now();
         let name = self.life.get().name;
         let mut stop = None;
         let end = loop {
@@ -98,7 +99,8 @@ impl<A: Supervised> Supervision<A> {
     /// Handles an exhausted restart budget. An ordinary actor is suspended for the length of the restart window and then started again.
     fn give_up(&self, name: &str, failure: &Failure) {
         self.set_state(ActorState::Failed);
-        let (restarts, window) = (self.policy.restart.restarts_in_window, self.policy.restart.window);
+        let restarts = self.policy.restart.restarts_in_window;
+        let window = self.policy.restart.window;
         let Failure { kind, message, .. } = failure;
         let reason = format!("more than {restarts} restarts within {window:?}; last failure ({kind:?}): {message}");
         match self.policy.weight {
@@ -118,12 +120,15 @@ impl<A: Supervised> Supervision<A> {
         let link = Arc::new(IncarnationState::new(self.inside.runtime.clone()));
         match self.inside.placement.arbiter(&self.policy.group) {
             Ok(arbiter) => {
-                let (factory, link, status) = (Arc::clone(&self.factory), Arc::clone(&link), self.status.clone());
+                let factory = Arc::clone(&self.factory);
+                let link = Arc::clone(&link);
+                let status = self.status.clone();
                 let wakeups = Arc::clone(&self.wakeups);
                 // A dead Arbiter drops the closure, and `ended_sender` with it, which is treated as an unexpected stop.
                 arbiter.spawn_fn(move || match catch_unwind(AssertUnwindSafe(|| factory())) {
                     Ok(actor) => {
-                        let (started, ended) = (Some(started_sender), Some(ended_sender));
+                        let started = Some(started_sender);
+                        let ended = Some(ended_sender);
                         Shell { actor: Some(Box::new(actor)), link, status, wakeups, started, ended, in_a_row: 0 }
                             .start();
                     }
@@ -145,7 +150,8 @@ impl<A: Supervised> Supervision<A> {
         let mut incarnation = self.start();
         let mut tick = timer(self.policy.tick.unwrap_or(Duration::from_secs(3600)));
         let mut ping = timer(self.policy.liveness.ping_every);
-        let (mut answered_at, mut is_unresponsive) = (Instant::now(), false);
+        let mut answered_at = Instant::now();
+        let mut is_unresponsive = false;
         loop {
             let until = stop.as_ref().map_or_else(Instant::now, |stop| stop.until);
             tokio::select! {
@@ -229,7 +235,8 @@ mod tests {
         let period = Duration::from_millis(100);
         let mut often = timer(period);
         tokio::time::advance(Duration::from_millis(30)).await;
-        let (begun, mut seldom) = (Instant::now(), timer(period * 2));
+        let begun = Instant::now();
+        let mut seldom = timer(period * 2);
         let due = seldom.tick().await;
         assert!(due > begun && due <= begun + period * 2);
         // A single tick makes up for all missed ones, and later ticks keep the original schedule.

@@ -82,7 +82,8 @@ impl Inner {
 impl Supervisor {
     /// Creates a supervisor that runs its own tasks and its actors' offloaded work on `runtime`.
     pub fn new(runtime: Handle) -> Self {
-        let (placement, actors) = (Placement::default(), Mutex::new(Some(BTreeMap::new())));
+        let placement = Placement::default();
+        let actors = Mutex::new(Some(BTreeMap::new()));
         let wakeups = Mutex::default();
         Self { inside: Arc::new(Inner { runtime, placement, actors, wakeups, fatal: Observer::new(None) }) }
     }
@@ -115,7 +116,8 @@ impl Supervisor {
         // A second stop request waits for the first.
         let (sender, stops) = mpsc::channel(1);
         let handle = ActorHandle { life: life.clone(), status: Observer::new(A::Status::default()), stops: sender };
-        let (inside, status) = (Arc::clone(&self.inside), handle.status.clone());
+        let inside = Arc::clone(&self.inside);
+        let status = handle.status.clone();
         let wakeups = inside.wakeup_counter(name);
         let supervision = Supervision { inside, policy, life, status, wakeups, factory: Arc::new(factory), stops };
         self.inside.runtime.spawn(supervision.run());

@@ -82,7 +82,8 @@ impl Cluster {
     }
 
     pub(crate) fn set_zone(&mut self, node: u64, zone: Option<&str>) {
-        let (zone, now_ms) = (zone.map(|zone| ZoneName::parse(zone).unwrap()), self.view.state.clock_ms());
+        let zone = zone.map(|zone| ZoneName::parse(zone).unwrap());
+        let now_ms = self.view.state.clock_ms();
         self.apply(Command::Members(SetMemberZone { node: NodeId(node), zone, now_ms })).unwrap();
     }
 

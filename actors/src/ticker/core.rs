@@ -94,7 +94,9 @@ impl TickerCore {
         self.status.next_deadline_ms = observed.next_deadline_ms;
         if !observed.is_primary {
             // Reset the back-off: any failures belong to an earlier term.
-            (self.paused_until_ms, self.pause_ms, self.swept_monotonic_ms) = (0, 0, None);
+            self.paused_until_ms = 0;
+            self.pause_ms = 0;
+            self.swept_monotonic_ms = None;
             return None;
         }
         let swept_ms = *self.swept_monotonic_ms.get_or_insert(now.monotonic_ms);

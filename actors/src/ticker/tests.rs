@@ -45,7 +45,8 @@ fn deadlines_are_met_and_an_idle_cluster_ticks_rarely() {
 #[test]
 fn an_idle_cluster_writes_five_entries_a_minute() {
     let mut core = TickerCore::default();
-    let (mut log_clock_ms, mut ticks) = (200_000, 0);
+    let mut log_clock_ms = 200_000;
+    let mut ticks = 0;
     for now_ms in (200_000..260_000).step_by(250) {
         if core.on_look(&primary(None, log_clock_ms), at(now_ms)).is_some() {
             (log_clock_ms, ticks) = (now_ms, ticks + 1);
@@ -93,7 +94,9 @@ fn clock_skew_and_clock_jumps_do_not_delay_deadlines() {
 #[test]
 fn a_log_time_that_is_far_ahead_advances_at_half_speed() {
     let mut core = TickerCore::default();
-    let (mut log_clock_ms, mut ticks, retry_ms) = (3_800_000, 0, 3_815_000);
+    let mut log_clock_ms = 3_800_000;
+    let mut ticks = 0;
+    let retry_ms = 3_815_000;
     for now_ms in (200_000..260_000).step_by(250) {
         let deadline_ms = (log_clock_ms < retry_ms).then_some(retry_ms);
         if let Some(time_ms) = core.on_look(&primary(deadline_ms, log_clock_ms), at(now_ms)) {
@@ -149,7 +152,8 @@ fn a_minute_later(core: &mut TickerCore, mut log_clock_ms: u64, clock_ms: u64, m
 fn a_jump_of_days_is_not_followed_by_a_running_or_a_restarted_node() {
     let start_ms = 100 * DAY_MS;
     for (jump_days, restarts) in [(30_i64, false), (30, true), (-30, false), (-30, true)] {
-        let (mut core, jump_ms) = (TickerCore::default(), jump_days * DAY_MS as i64);
+        let mut core = TickerCore::default();
+        let jump_ms = jump_days * DAY_MS as i64;
         let log_ms = a_minute_later(&mut core, start_ms, start_ms, 0);
         if restarts {
             core = TickerCore::default();
@@ -166,7 +170,8 @@ fn a_jump_of_days_is_not_followed_by_a_running_or_a_restarted_node() {
 
 #[test]
 fn the_time_follows_a_short_outage_a_measured_one_and_a_confirmation() {
-    let (start_ms, late_ms) = (100 * DAY_MS, 130 * DAY_MS);
+    let start_ms = 100 * DAY_MS;
+    let late_ms = 130 * DAY_MS;
     let night_ms = start_ms + DAY_MS / 2;
     assert_eq!(a_minute_later(&mut TickerCore::default(), start_ms, night_ms, 0), night_ms + 60_000);
 
@@ -237,7 +242,8 @@ fn a_running_node_follows_no_jump_of_hours() {
 
 #[test]
 fn two_wrong_clocks_of_three_do_not_move_the_time() {
-    let (mut core, now_ms) = (TickerCore::default(), 100 * DAY_MS);
+    let mut core = TickerCore::default();
+    let now_ms = 100 * DAY_MS;
     let observed = Observed { others_ms: vec![130 * DAY_MS; 2], voters: 3, ..primary(Some(now_ms), now_ms) };
     assert_eq!(core.on_look(&observed, at(now_ms)), Some(now_ms));
     assert!(core.status().is_ignoring_clocks);

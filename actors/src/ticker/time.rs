@@ -66,7 +66,8 @@ impl ClusterTime {
             self.log = Now { unix_ms: log_clock_ms, monotonic_ms };
         }
         let passed = |known: Now| known.unix_ms + monotonic_ms.saturating_sub(known.monotonic_ms);
-        let (counted_ms, own_ms) = (passed(self.log), self.known.map(passed));
+        let counted_ms = passed(self.log);
+        let own_ms = self.known.map(passed);
         // A node that has just started cannot tell a jump from an outage, unless the log has recorded the jump.
         let is_recorded = observed.recorded_doubt == Some(ClockDoubt::Jumped);
         let can_tell = observed.records_doubts && (is_recorded || self.followed.is_some());
@@ -131,7 +132,9 @@ mod tests {
 
     #[test]
     fn the_time_follows_the_majority_of_clocks() {
-        let (ahead, behind, yesterday) = (NOW_MS + 12 * HOUR_MS, HOUR_MS, NOW_MS - 24 * HOUR_MS);
+        let ahead = NOW_MS + 12 * HOUR_MS;
+        let behind = HOUR_MS;
+        let yesterday = NOW_MS - 24 * HOUR_MS;
         for (own, others, voters, log, expected, why) in [
             (NOW_MS, vec![], 3, NOW_MS - 10_000, Some(NOW_MS), "nothing is far"),
             (behind, vec![NOW_MS + 1; 2], 3, NOW_MS, Some(NOW_MS + 1), "its own clock is behind"),

@@ -15,7 +15,8 @@ async fn a_flooded_actor_still_ticks_and_shares_its_thread() {
     let (neighbour, _) = spawn(&supervisor, "neighbour", policy().with_tick(Duration::from_millis(1)));
     let flooding = Arc::new(AtomicBool::new(true));
     let flood = {
-        let (orders, flooding) = (Arc::clone(&orders), Arc::clone(&flooding));
+        let orders = Arc::clone(&orders);
+        let flooding = Arc::clone(&flooding);
         std::thread::spawn(move || {
             while flooding.load(Ordering::SeqCst) {
                 orders.asked.send_replace(());

@@ -44,14 +44,16 @@ pub fn validate(name: &str, text: &str) -> Result<Value, ParameterError> {
     if matches!(parameter.unit, Unit::Seconds | Unit::Milliseconds)
         && let Err(ambiguity) = check_unambiguous(&shortened(text))
     {
-        let (problem, remedy) = (ambiguity.message, ambiguity.remedy);
+        let problem = ambiguity.message;
+        let remedy = ambiguity.remedy;
         return Err(ParameterError { name: name.to_owned(), problem, remedy, is_unknown: false });
     }
     // A number that was meant as days would make all passwords expire within minutes.
     if [keys::ADMINISTRATOR_PASSWORD_AGE, keys::PARTNER_PASSWORD_AGE].contains(&name)
         && let Ok(number @ 1..1000) = text.trim().parse::<u64>()
     {
-        let (problem, remedy) = (format!("{number} has no unit"), format!("write {number}d for days"));
+        let problem = format!("{number} has no unit");
+        let remedy = format!("write {number}d for days");
         return Err(ParameterError { name: name.to_owned(), problem, remedy, is_unknown: false });
     }
     parse(parameter, text.trim()).ok_or_else(|| ParameterError {

@@ -82,7 +82,8 @@ fn forward(socket: &OwnedFd, delays: &Delays, stop: &AtomicBool) {
     // Without the privilege, the delays are only less exact. On Linux, the call affects this thread alone.
     let _ = rustix::process::setpriority_process(None, NICENESS);
     let mut held: BTreeMap<(Instant, u64), (Vec<u8>, SocketAddrAny)> = BTreeMap::new();
-    let (mut buffer, mut received) = ([0_u8; FRAME_BYTES_MAX], 0_u64);
+    let mut buffer = [0_u8; FRAME_BYTES_MAX];
+    let mut received = 0_u64;
     while !stop.load(Ordering::Relaxed) {
         let next = held.first_key_value().map(|((due, _), _)| due.saturating_duration_since(Instant::now()));
         let timeout = Timespec::try_from(next.unwrap_or(LOOK_EVERY).min(LOOK_EVERY)).unwrap_or_default();
@@ -113,7 +114,8 @@ fn forward(socket: &OwnedFd, delays: &Delays, stop: &AtomicBool) {
 fn complete(frame: &mut [u8]) -> Option<(Ipv4Addr, Ipv4Addr)> {
     let packet = frame.get_mut(ETHERNET_HEADER_BYTES..)?;
     let header: [u8; 20] = *packet.first_chunk()?;
-    let (start, end) = (usize::from(header[0] & 0x0f) * 4, usize::from(u16::from_be_bytes([header[2], header[3]])));
+    let start = usize::from(header[0] & 0x0f) * 4;
+    let end = usize::from(u16::from_be_bytes([header[2], header[3]]));
     let payload = packet.get_mut(start..end)?;
     match header[9] {
         TCP => {

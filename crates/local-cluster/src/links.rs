@@ -101,7 +101,8 @@ impl Namespaces {
     }
 
     fn add_line_cable(&self) -> Result<()> {
-        let (namespace, port) = (self.line_namespace(), self.line_port());
+        let namespace = self.line_namespace();
+        let port = self.line_port();
         ip(&["netns", "add", &namespace])?;
         ip(&["link", "add", &port, "type", "veth", "peer", "name", "eth0", "netns", &namespace])?;
         // The kernel must split large packets first, because the line cannot send frames that exceed the MTU.
@@ -113,14 +114,16 @@ impl Namespaces {
 
     /// Replaces all rules in one transaction, so that a cut begins on every link at the same moment.
     fn install(&self, links: &mut Links) -> Result<()> {
-        let (table, line) = (self.table(), self.line_port());
+        let table = self.table();
+        let line = self.line_port();
         let mut chains = Vec::new();
         if links.line.is_some() {
             let hook = format!("type filter hook ingress device \"{line}\" priority 0");
             chains.push(format!("chain returned {{ {hook}; meta mark set {DELAYED}; }}\n"));
         }
         for number in self.numbers() {
-            let (port, address) = (self.port(number), self.address(number.into()));
+            let port = self.port(number);
+            let address = self.address(number.into());
             let cut = from(links.cuts.iter(), address).map(|sources| format!("{sources} drop;"));
             let delay = from(links.delays.keys(), address)
                 .map(|sources| format!("meta mark != {DELAYED} {sources} fwd to \"{line}\";"));
@@ -169,14 +172,17 @@ mod tests {
 
     #[test]
     fn cables_between_groups_are_delayed_and_cut() {
-        let (network, round_trip) = (Namespaces::make(3, false).unwrap(), Duration::from_millis(60));
+        let network = Namespaces::make(3, false).unwrap();
+        let round_trip = Duration::from_millis(60);
         network.delay_between(&[1], &[2], round_trip).unwrap();
 
         let listener = on(&network, 2, |address| TcpListener::bind((address, 0)).unwrap());
-        let (server, begun) = (listener.local_addr().unwrap(), Instant::now());
+        let server = listener.local_addr().unwrap();
+        let begun = Instant::now();
         let mut stream = on(&network, 1, |_| TcpStream::connect_timeout(&server, Duration::from_secs(10)).unwrap());
         assert!(begun.elapsed() >= round_trip);
-        let (sent, mut received) = (vec![0xa7; 300_001], Vec::new());
+        let sent = vec![0xa7; 300_001];
+        let mut received = Vec::new();
         std::thread::scope(|scope| {
             scope.spawn(|| listener.accept().unwrap().0.read_to_end(&mut received).unwrap());
             stream.write_all(&sent).unwrap();

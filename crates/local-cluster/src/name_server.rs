@@ -36,7 +36,8 @@ impl NameServer {
             UdpSocket::bind((address, PORT))
                 .with_context(|| format!("cannot start the name server at {address}:{PORT}"))
         };
-        let (socket, silent) = (bind(answers_at)?, bind(silent_at)?);
+        let socket = bind(answers_at)?;
+        let silent = bind(silent_at)?;
         socket.set_read_timeout(Some(LOOK_EVERY))?;
         let stop = Arc::new(AtomicBool::new(false));
         let told = Arc::clone(&stop);
@@ -71,7 +72,8 @@ fn answer(socket: &UdpSocket, question: &[u8], client: SocketAddr, address_of: &
 
 /// Builds the reply to a query with one question. Returns `None` for any other message.
 fn reply(message: &[u8], address_of: &impl Fn(&str) -> Option<Ipv4Addr>) -> Option<Vec<u8>> {
-    let (id, mut rest) = (message.get(..2)?, message.get(HEADER_BYTES..)?);
+    let id = message.get(..2)?;
+    let mut rest = message.get(HEADER_BYTES..)?;
     let mut labels = Vec::new();
     loop {
         let (&length, after) = rest.split_first()?;

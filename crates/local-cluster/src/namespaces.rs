@@ -59,13 +59,16 @@ impl Namespaces {
         // Each call, and each process, starts its search at a different block.
         static TURN: AtomicU32 = AtomicU32::new(0);
         let first = std::process::id().wrapping_add(TURN.fetch_add(1, Ordering::Relaxed));
-        let (mut last, turn) = (None, NetworkTurn::for_interfaces()?);
+        let mut last = None;
+        let turn = NetworkTurn::for_interfaces()?;
         for step in 0..BLOCKS {
             let block = first.wrapping_add(step) % BLOCKS;
             let name = format!("flotilla{block}");
             match ip(&["link", "add", &name, "type", "bridge"]) {
                 Ok(()) => {
-                    let (nodes_made, has_rules, links) = (Mutex::default(), AtomicBool::new(false), Mutex::default());
+                    let nodes_made = Mutex::default();
+                    let has_rules = AtomicBool::new(false);
+                    let links = Mutex::default();
                     let mut network =
                         Self { name, block, nodes: nodes_made, has_rules, links, names: None, _turn: turn };
                     network.build(named)?;
@@ -102,7 +105,8 @@ impl Namespaces {
         if !self.nodes.lock().unwrap_or_else(PoisonError::into_inner).insert(number) {
             return Ok(());
         }
-        let (namespace, port) = (self.namespace(number), self.port(number));
+        let namespace = self.namespace(number);
+        let port = self.port(number);
         ip(&["netns", "add", &namespace])?;
         ip(&["link", "add", &port, "type", "veth", "peer", "name", "eth0", "netns", &namespace])?;
         ip(&["link", "set", &port, "master", &self.name, "up"])?;

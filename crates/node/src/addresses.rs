@@ -73,7 +73,8 @@ mod tests {
         let first = dialler(&dir);
         assert!(first.remembered().is_empty());
         first.remember("n2.test", [10, 0, 0, 2].into());
-        let (kept_dir, kept) = (dir.clone(), first.clone());
+        let kept_dir = dir.clone();
+        let kept = first.clone();
         let (views, seen) = watch::channel(Arc::<View>::default());
         let keeping = tokio::spawn(async move { keep(&kept_dir, &kept, NodeId(1), seen).await });
         wait_until("the first address is written", || dialler(&dir).remembered() == first.remembered()).await;

@@ -19,7 +19,8 @@ const LOOK_EVERY: Duration = Duration::from_secs(3);
 /// view is current. If none is valid according to this node's clock, the node issues one with its own CA, which its peers trust.
 pub(crate) fn own_credentials(pki: &Store) -> Result<Credentials> {
     let aliases = pki.list_local()?;
-    let (trust, revoked) = (pki.load_trust()?, pki.load_revoked()?);
+    let trust = pki.load_trust()?;
+    let revoked = pki.load_revoked()?;
     // If all peers refused this node's certificate, the node could never find out which certificate to use instead.
     if let Some(good) = aliases.iter().find_map(|alias| assemble(pki, alias, trust.clone(), revoked.clone()).ok()) {
         return Ok(good);
@@ -42,7 +43,8 @@ pub(crate) fn own_credentials(pki: &Store) -> Result<Credentials> {
 pub(crate) async fn follow_clock(pki: &Store, ports: &PortCredentials) -> Infallible {
     loop {
         tokio::time::sleep(LOOK_EVERY).await;
-        let (pki, ports) = (pki.clone(), ports.clone());
+        let pki = pki.clone();
+        let ports = ports.clone();
         // Reading files and generating keys would block the runtime's threads.
         let replaced = tokio::task::spawn_blocking(move || replace_untimely(&pki, &ports)).await;
         if let Err(error) = replaced.map_err(anyhow::Error::from).flatten() {

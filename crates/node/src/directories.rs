@@ -18,7 +18,8 @@ const POSTPONED_LOOKS_MAX: u32 = 10;
 
 /// Never returns.
 pub(crate) async fn keep(directories: Arc<Directories>, sign_ons: Arc<SignOns>, consensus: Consensus, node: NodeId) {
-    let (mut probed, mut compared): (Option<Instant>, Option<Instant>) = (None, None);
+    let mut probed: Option<Instant> = None;
+    let mut compared: Option<Instant> = None;
     let mut aligned: Option<(u64, u64)> = None;
     let mut last_sent = None;
     let mut postponed_looks = 0;
@@ -31,7 +32,8 @@ pub(crate) async fn keep(directories: Arc<Directories>, sign_ons: Arc<SignOns>, 
             || state.members.is_handed_over()
             || state.members.is_reserve(node)
         {
-            (probed, compared) = (None, None);
+            probed = None;
+            compared = None;
             continue;
         }
         if is_due(probed, PROBE_EVERY) {

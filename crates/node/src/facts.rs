@@ -180,7 +180,8 @@ impl Facts {
     }
 
     fn certificate_status(&self) -> CertificateStatus {
-        let (credentials, known) = (self.ports.cluster.current(), self.certificates.get());
+        let credentials = self.ports.cluster.current();
+        let known = self.certificates.get();
         let state = self.consensus.view().state.clone();
         let on_port = |port: TlsPort| {
             let shown = self.ports.of(port).current();
@@ -250,7 +251,8 @@ impl Facts {
         let view = self.consensus.view();
         let announced = view.state.members.get(&self.node).is_some_and(|member| member.session == Some(self.session));
         let is_witness = view.state.members.get(&self.node).is_some_and(Member::is_witness);
-        let (is_reserve, is_closed) = (view.state.members.is_reserve(self.node), view.state.members.is_handed_over());
+        let is_reserve = view.state.members.is_reserve(self.node);
+        let is_closed = view.state.members.is_handed_over();
         let as_member = [
             (status.leader.is_none(), "this node cannot reach a primary"),
             (

@@ -30,7 +30,8 @@ async fn update(facts: &Facts) -> bool {
     if !state.history.is_begun() || !state.members.get(&facts.node).is_some_and(keeps_index) {
         return false;
     }
-    let (records, store) = (facts.records.clone(), facts.store.clone());
+    let records = facts.records.clone();
+    let store = facts.store.clone();
     let work = move || records.update_index(&state, store.room().map_or(0, |(bytes, _)| bytes));
     match tokio::task::spawn_blocking(work).await {
         Ok(has_more) => has_more,

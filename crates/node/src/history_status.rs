@@ -17,7 +17,9 @@ const SEARCHED: [Stream; 2] = [Stream::Transfers, Stream::Activity];
 /// `None` on a witness, and until the cluster has begun its history.
 pub(crate) fn of(state: &State, records: &History, node: NodeId, disk_free_bytes: u64) -> Option<HistoryStatus> {
     let member = state.members.get(&node).filter(|member| state.history.is_begun() && !member.is_witness())?;
-    let (tables, index, backlog) = (&state.history, records.status(state), history::backlog(state));
+    let tables = &state.history;
+    let index = records.status(state);
+    let backlog = history::backlog(state);
     let totals = Stream::ALL.map(|stream| tables.totals(stream));
     let keepers = state.members.values().filter(|one| one.is_full() && state.members.keeps_contents(one.id)).count();
     let share =
@@ -84,7 +86,9 @@ fn feed_retention_ms(state: &State) -> u64 {
 fn bytes_per_day(segments: impl Iterator<Item = (u64, u64, u64)>) -> f64 {
     let mut segments = segments.peekable();
     let Some(&(_, end_ms, _)) = segments.peek() else { return 0.0 };
-    let (start_ms, mut covered_from_ms, mut bytes) = (end_ms.saturating_sub(GROWTH_PERIOD_MS), end_ms, 0.0);
+    let start_ms = end_ms.saturating_sub(GROWTH_PERIOD_MS);
+    let mut covered_from_ms = end_ms;
+    let mut bytes = 0.0;
     for (first_ms, last_ms, length) in segments {
         covered_from_ms = covered_from_ms.min(first_ms.max(start_ms));
         if last_ms < start_ms {

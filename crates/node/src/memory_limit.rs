@@ -41,7 +41,8 @@ mod tests {
 
     #[test]
     fn the_lowest_limit_applies() {
-        let (unified, legacy) = ("0::/system.slice/flotilla.service\n", "5:cpu:/a\n4:memory:/docker/1f\n0::/\n");
+        let unified = "0::/system.slice/flotilla.service\n";
+        let legacy = "5:cpu:/a\n4:memory:/docker/1f\n0::/\n";
         for (groups, file, limit, expected) in [
             (unified, "system.slice/flotilla.service/memory.max", "max\n", 8192),
             (unified, "system.slice/flotilla.service/memory.max", "4096\n", 4096),

@@ -133,7 +133,8 @@ async fn live_until(
         RunEnd::Damaged(error) => tracing::error!(%error, "the node cannot continue"),
     }
     // After a removal, there is no cluster to notify.
-    let (is_alone, is_removed) = (!matches!(end, RunEnd::Stopped), matches!(end, RunEnd::Removed(_)));
+    let is_alone = !matches!(end, RunEnd::Stopped);
+    let is_removed = matches!(end, RunEnd::Removed(_));
     let superseded = succession.superseded.borrow().clone();
     tokio::select! {
         _ = join(shutdown::stop(node, is_alone, is_removed), spread_notice(&dir, superseded.as_ref())) => {}

@@ -114,7 +114,8 @@ mod tests {
 
     #[test]
     fn kept_reads_are_bounded_in_time_number_and_size() {
-        let (mut kept, now) = (KeptReads::default(), Instant::now());
+        let mut kept = KeptReads::default();
+        let now = Instant::now();
         for blob in 0..=KEPT_READS_MAX as u128 {
             kept.keep(BlobId(blob), 0..1, &[blob as u8], now);
         }

@@ -47,7 +47,8 @@ pub(crate) async fn stop(node: Node, is_fatal: bool, is_removed: bool) {
     let state = node.consensus.view().state.clone();
     let id = node.id;
     let parameters = Parameters(|name: &str| state.parameters.effective(name, Some(id)).map(|row| row.value.clone()));
-    let (http, manager) = (parameters.http_shutdown_timeout(), parameters.transaction_manager_shutdown_timeout());
+    let http = parameters.http_shutdown_timeout();
+    let manager = parameters.transaction_manager_shutdown_timeout();
     node.health.drain();
     let partner_ports = &node.facts.partner_ports;
     if partner_ports.is_serving() && !is_fatal {

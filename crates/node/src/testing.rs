@@ -19,7 +19,8 @@ impl Cluster {
     pub(crate) async fn of(count: u64) -> Self {
         let mut cluster = Self { network: SimNetwork::new(), disks: Vec::new(), nodes: Vec::new() };
         for node in (1..=count).map(NodeId) {
-            let (disk, transport) = (Arc::new(SimDisk::new()), Arc::new(cluster.network.transport(node)));
+            let disk = Arc::new(SimDisk::new());
+            let transport = Arc::new(cluster.network.transport(node));
             let consensus = Consensus::start(Config::new(node), disk.clone(), transport.clone()).await.unwrap();
             cluster.network.attach(&transport, consensus.clone());
             cluster.disks.push(disk);

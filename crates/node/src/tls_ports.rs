@@ -51,7 +51,8 @@ impl PortCredentials {
 
     /// Saves the admin port's next certificate for the command line on this host.
     fn tell(&self, store: &Store, next: &Credentials) {
-        let (next, current) = (next.parts().local.chain.first(), self.administration.current());
+        let next = next.parts().local.chain.first();
+        let current = self.administration.current();
         let former = current.parts().local.chain.first().filter(|current| Some(*current) != next);
         if let Err(error) = store.save_shown(next.into_iter().chain(former)) {
             tracing::warn!(%error, "the command line on this host may not trust the admin port");
@@ -63,7 +64,8 @@ impl Change<'_> {
     /// Makes each HTTPS port present the certificate that its alias names. If that certificate is unusable, the port keeps its current one.
     /// Returns the reasons for such failures.
     pub(crate) fn follow(&self, store: &Store, alias_of: impl Fn(TlsPort) -> String) -> Vec<String> {
-        let (main, main_alias) = (self.ports.cluster.current(), alias_of(TlsPort::Cluster));
+        let main = self.ports.cluster.current();
+        let main_alias = alias_of(TlsPort::Cluster);
         let follow = |port: TlsPort| {
             let alias = alias_of(port);
             let next = if alias == main_alias { Ok(Arc::clone(&main)) } else { load(store, &alias, &main) };
@@ -108,18 +110,21 @@ mod tests {
     fn a_concurrent_certificate_change_is_not_overwritten() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
-        let (lifetime, algorithm) = (Duration::from_secs(3600), KeyAlgorithm::EcdsaP256);
+        let lifetime = Duration::from_secs(3600);
+        let algorithm = KeyAlgorithm::EcdsaP256;
         let own =
             store.create_authority(&AuthorityParameters { common_name: "ca".to_owned(), lifetime, algorithm }).unwrap();
         let [first, wanted] = ["another", "flotilla-cluster"].map(|alias| {
-            let (common_name, names) = ("node".to_owned(), vec!["localhost".to_owned()]);
+            let common_name = "node".to_owned();
+            let names = vec!["localhost".to_owned()];
             let parameters = IssueParameters { common_name, names, node_id: Some(1), lifetime, algorithm };
             let local = own.issue(alias.parse().unwrap(), &parameters).unwrap();
             store.save_local(&local).unwrap();
             let trust = store.load_trust().unwrap();
             Credentials::new(CredentialsParts { local, trust, revoked: RevokedSerials::default() }).unwrap()
         });
-        let (ports, wanted) = (PortCredentials::new(first), Arc::new(wanted));
+        let ports = PortCredentials::new(first);
+        let wanted = Arc::new(wanted);
         let alias_of = |_port| wanted.alias().to_string();
         let (done, is_done) = mpsc::channel();
         std::thread::scope(|scope| {

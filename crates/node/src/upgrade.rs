@@ -23,7 +23,8 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// Raises outdated formats, finishes upgrades when they are due, and adapts this node to the formats in use. Runs until the node stops.
 pub(crate) async fn follow(consensus: Consensus, mesh: Mesh) {
     let mut looked = tokio::time::interval(LOOK_EVERY);
-    let (mut known, mut has_warned) = (None, false);
+    let mut known = None;
+    let mut has_warned = false;
     let mut switch_index = None;
     let started_ms = now_ms();
     loop {
@@ -105,7 +106,8 @@ mod tests {
             Authority { fingerprint: "ca".to_owned(), certificate_pem: "PEM".to_owned(), node: None, added_ms: 1 };
         let create =
             Command::Members(CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 });
-        let (role, name) = (MemberRole::Full, "n1".to_owned());
+        let role = MemberRole::Full;
+        let name = "n1".to_owned();
         let admit = Command::Members(AdmitMember(AdmitMember {
             token: None,
             name,

@@ -37,7 +37,9 @@ impl BankFile {
         let account = bank.account(owner);
         let time = jiff::Timestamp::from_millisecond(at_ms as i64).unwrap_or_default();
         let date = jiff::tz::Offset::UTC.to_datetime(time).date();
-        let (year, month, day) = (date.year(), date.month(), date.day());
+        let year = date.year();
+        let month = date.month();
+        let day = date.day();
         let (kind, extension) = KINDS[(owner + bits % 2) as usize % KINDS.len()];
         let reference = reference_of(number);
         let path = format!("in/{year}-{month:02}/{kind}_{year}{month:02}{day:02}_{reference}.{extension}");

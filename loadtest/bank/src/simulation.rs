@@ -42,8 +42,9 @@ impl Bank {
 
 fn joining(node: NodeId, now_ms: u64) -> Vec<Command> {
     let name = format!("node-{node}.invalid");
-    let (mesh_address, admin_url, transfer_url) =
-        (format!("{name}:44431"), format!("https://{name}:8444"), format!("https://{name}:8443"));
+    let mesh_address = format!("{name}:44431");
+    let admin_url = format!("https://{name}:8444");
+    let transfer_url = format!("https://{name}:8443");
     let token = (node != HOLDERS[0]).then_some(Sha256([node.0 as u8; 32]));
     let invite = |secret_hash| {
         Command::Members(CreateJoinToken {
@@ -94,7 +95,8 @@ impl Simulation {
     /// Stores the next [`Bank::BURST`] files, runs their routes, and records their logins and downloads.
     pub fn receive(&mut self, files: &[(BankFile, Option<Ciphertext>)]) -> Result<(), Rejection> {
         let (Some((first, _)), Some((last, _))) = (files.first(), files.last()) else { return Ok(()) };
-        let (node, now_ms) = (HOLDERS[0], last.at_ms + SETTLED_MS);
+        let node = HOLDERS[0];
+        let now_ms = last.at_ms + SETTLED_MS;
         self.state.apply(&Command::Tick { now_ms: first.at_ms })?;
         let mut results = Vec::with_capacity(files.len());
         for (file, ciphertext) in files {

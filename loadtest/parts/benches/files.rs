@@ -18,7 +18,8 @@ const TOGETHER: usize = 32;
 static BLOBS: AtomicU64 = AtomicU64::new(1);
 
 pub(crate) fn measure(criterion: &mut Criterion) {
-    let (runtime, dir) = (runtime(), tempfile::tempdir().unwrap());
+    let runtime = runtime();
+    let dir = tempfile::tempdir().unwrap();
     let store = BlobStore::open(BlobStoreConfig::new(dir.path()), runtime.handle().clone()).unwrap();
     let mut group = criterion.benchmark_group("files");
     let small = Bytes::from(vec![7; SMALL_BYTES]);

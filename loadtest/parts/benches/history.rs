@@ -50,17 +50,21 @@ pub(crate) fn measure_alone() -> bool {
 
 pub(crate) fn measure(records: u64) {
     let bank = Bank::of_files(records.max(RECORDS_MIN) / Bank::RECORDS_PER_FILE, END_MS);
-    let (folder, records) = (tempfile::tempdir().unwrap(), bank.records());
+    let folder = tempfile::tempdir().unwrap();
+    let records = bank.records();
     let store = Arc::new(Folder(folder.path().to_owned()));
     let segments = write_segments(&bank, &store);
-    let (count, bytes) = (segments.len(), segments.iter().map(|segment| segment.length).sum::<u64>());
+    let count = segments.len();
+    let bytes = segments.iter().map(|segment| segment.length).sum::<u64>();
     println!("history: {records} records in {count} segments, {} bytes for each record", bytes / records);
 
     let state = state_with(&bank, segments);
     let secrets = SecretHandle::new(SecretSet::new(ClusterSecret::generate().unwrap()));
-    let (history, started) = (History::new(store, folder.path().join("index"), secrets).unwrap(), Instant::now());
+    let history = History::new(store, folder.path().join("index"), secrets).unwrap();
+    let started = Instant::now();
     on_threads(&|| while history.update_index(&state, u64::MAX) {});
-    let (status, rate) = (history.status(&state), records as f64 / started.elapsed().as_secs_f64());
+    let status = history.status(&state);
+    let rate = records as f64 / started.elapsed().as_secs_f64();
     assert_eq!((status.waiting_records, &status.failure), (0, &None));
     println!("history: index of {} bytes for each record", status.bytes / records);
     println!("history: {rate:.0} records indexed a second, on {THREADS} threads");
@@ -70,14 +74,19 @@ pub(crate) fn measure(records: u64) {
 
 /// Retires a cipher, so that the records of all accounts are judged.
 fn rehearse(bank: &Bank, state: &State, history: &History) {
-    let (name, value) = ("Sftp.disabledAlgorithms".to_owned(), Some("aes128-ctr".to_owned()));
-    let (change, mut after) = (ParameterChange { name, node: None, value, expected_version: None }, state.clone());
+    let name = "Sftp.disabledAlgorithms".to_owned();
+    let value = Some("aes128-ctr".to_owned());
+    let change = ParameterChange { name, node: None, value, expected_version: None };
+    let mut after = state.clone();
     after.apply(&Command::set_parameter(change, "parts".to_owned(), state.clock_ms())).unwrap();
-    let (records, started) = (flotilla_receipts::Records { state, history }, Instant::now());
+    let records = flotilla_receipts::Records { state, history };
+    let started = Instant::now();
     let report = flotilla_rest::rehearsal::rehearse(records, &after, 0, Duration::from_secs(86_400));
     assert!(report.transfers >= bank.files && report.logins >= bank.files, "{report:?}");
-    let (logins, transfers, actions, seconds) =
-        (report.logins, report.transfers, report.actions, started.elapsed().as_secs_f64());
+    let logins = report.logins;
+    let transfers = report.transfers;
+    let actions = report.actions;
+    let seconds = started.elapsed().as_secs_f64();
     println!("history: rehearsal of {transfers} transfers, {logins} logins and {actions} downloads in {seconds:.1} s");
 }
 
@@ -113,14 +122,16 @@ fn write_segments(bank: &Bank, folder: &Folder) -> Vec<Segment> {
         let firsts = (0..bank.files).step_by(files as usize).zip(1_u64..);
         jobs.extend(firsts.map(|(first, sequence)| (stream, sequence, first..bank.files.min(first + files))));
     }
-    let (next, (done, segments)) = (AtomicUsize::new(0), std::sync::mpsc::channel());
+    let next = AtomicUsize::new(0);
+    let (done, segments) = std::sync::mpsc::channel();
     on_threads(&|| {
         while let Some((stream, sequence, files)) = jobs.get(next.fetch_add(1, Ordering::Relaxed)).cloned() {
             let mut writer = SegmentWriter::new(stream);
             for record in files.flat_map(|number| records_of(&bank.file(number), stream)) {
                 writer.push(&record);
             }
-            let (written, contents) = (writer.finish().unwrap(), BlobId(u128::from(sequence) * 10 + stream as u128));
+            let written = writer.finish().unwrap();
+            let contents = BlobId(u128::from(sequence) * 10 + stream as u128);
             fs::write(folder.0.join(contents.to_string()), &written.bytes).unwrap();
             done.send(Segment { contents, first: sequence, last: sequence, ..written.segment }).unwrap();
         }
@@ -133,7 +144,8 @@ fn write_segments(bank: &Bank, folder: &Folder) -> Vec<Segment> {
 /// A few files pass through the state, which assigns the segments' sequence numbers.
 fn state_with(bank: &Bank, segments: Vec<Segment>) -> State {
     let mut simulation = Simulation::new(bank, "$argon2id$", None).unwrap();
-    let (now_ms, text) = (simulation.state.clock_ms(), || "ssh-ed25519".to_owned());
+    let now_ms = simulation.state.clock_ms();
+    let text = || "ssh-ed25519".to_owned();
     let key = SshHostKey {
         algorithm: text(),
         fingerprint: text(),
@@ -145,16 +157,19 @@ fn state_with(bank: &Bank, segments: Vec<Segment>) -> State {
     simulation.state.apply(&Command::Trust(ChangeSshHostKeys { change: SshHostKeyChange::Put(key), now_ms })).unwrap();
     simulation.state.apply(&Command::History(HistoryCommand::BeginHistory { now_ms })).unwrap();
     for name in [parameter_names::MAX_TRANSFERS, parameter_names::MAX_ACTIVITY] {
-        let (name, value) = (name.to_owned(), Some("1".to_owned()));
+        let name = name.to_owned();
+        let value = Some("1".to_owned());
         let change = ParameterChange { name, node: None, value, expected_version: None };
         simulation.state.apply(&Command::set_parameter(change, "parts".to_owned(), now_ms)).unwrap();
     }
     for number in 0..segments.len() as u64 + 2 {
         simulation.receive(&[(bank.file(number), None)]).unwrap();
     }
-    let (mut state, step) = (simulation.state, SegmentStep::Whole);
+    let mut state = simulation.state;
+    let step = SegmentStep::Whole;
     for segment in segments {
-        let (Segment { stream, first, last, .. }, now_ms) = (segment.clone(), state.clock_ms());
+        let Segment { stream, first, last, .. } = segment.clone();
+        let now_ms = state.clock_ms();
         let new = Some(NewSegment { segment, sha256: Sha256([0; 32]), holders: vec![NodeId(1), NodeId(2)] });
         let change = Box::new(SegmentChange { stream, first, last, replaced: Vec::new(), new, expired_ms: 0, step });
         state.apply(&Command::History(HistoryCommand::RecordSegment { change, now_ms })).unwrap();
@@ -169,7 +184,8 @@ fn print(what: &str, rows: usize, took: Duration) {
 /// Searches for one of the oldest files, so that every segment has to be asked.
 fn search(bank: &Bank, state: &State, history: &History) {
     let page = |what: &str, mut query: Query, fits: &dyn Fn(&Transfer) -> bool| {
-        let (started, mut rows) = (Instant::now(), 0);
+        let started = Instant::now();
+        let mut rows = 0;
         loop {
             let coverage = history.transfers(state, &query, |row| {
                 rows += usize::from(fits(row));
@@ -184,7 +200,8 @@ fn search(bank: &Bank, state: &State, history: &History) {
     };
     let with = |hint| Query { hint, ..Query::default() };
     let file = bank.file(bank.files / 100);
-    let (reference, quiet) = (file.reference().to_lowercase(), bank.account(bank.accounts - 1));
+    let reference = file.reference().to_lowercase();
+    let quiet = bank.account(bank.accounts - 1);
     for part in [&reference, &reference[3..9], &file.path.file_name().to_lowercase(), "payroll", "x", "q", "zq", "ü"] {
         let fits = |row: &Transfer| row.path.as_str().to_lowercase().contains(part);
         assert!(page(&format!("name {part}"), with(Hint::Name(part.to_owned())), &fits) > 0 || part.len() <= 2);
@@ -197,7 +214,8 @@ fn search(bank: &Bank, state: &State, history: &History) {
     let export = Query { order: Order::OldestFirst, since_ms: Some(file.at_ms), ..Query::default() };
     page("a period, oldest first", export, &|_| true);
 
-    let (started, mut rows) = (Instant::now(), 0);
+    let started = Instant::now();
+    let mut rows = 0;
     assert_eq!(history.transfer(state, file.transfer_id()).0.map(|row| row.sha256), Some(file.sha256));
     print("a transfer by its id", 1, started.elapsed());
     let query = with(Hint::OneOf(vec![Hint::Blob(file.blob), Hint::Source(file.transfer_id())]));

@@ -15,7 +15,8 @@ use crate::{BATCH, runtime, state};
 const NODE: NodeId = NodeId(1);
 
 pub(crate) fn measure(criterion: &mut Criterion) {
-    let (runtime, dir) = (runtime(), tempfile::tempdir().unwrap());
+    let runtime = runtime();
+    let dir = tempfile::tempdir().unwrap();
     let consensus = runtime.block_on(start(dir.path()));
     let mut group = criterion.benchmark_group("log");
     for count in [1, BATCH] {

@@ -40,7 +40,8 @@ pub(crate) fn measure() -> bool {
 }
 
 fn build(files: u64, folder: &Path) {
-    let (bank, before) = (Bank::of_files(files, END_MS), resident_bytes());
+    let bank = Bank::of_files(files, END_MS);
+    let before = resident_bytes();
     let key = EncryptionChange::AddKey { number: KEY, sealed: Sealed(vec![0; 60]) };
     let mut simulation = Simulation::new(&bank, "$argon2id$", Some(key)).unwrap();
     shorten_logs(&mut simulation.state);
@@ -62,11 +63,15 @@ fn build(files: u64, folder: &Path) {
     println!("memory: {files} encrypted files of {} accounts", bank.accounts);
     println!("memory: built by commands, {each} bytes for each file");
 
-    let (path, started) = (folder.join("later"), Instant::now());
+    let path = folder.join("later");
+    let started = Instant::now();
     write(&simulation.state, &path);
-    let (written, bytes, started) = (started.elapsed(), path.metadata().unwrap().len(), Instant::now());
+    let written = started.elapsed();
+    let bytes = path.metadata().unwrap().len();
+    let started = Instant::now();
     assert_eq!(State::check_snapshot(&mut open(&path)).unwrap(), simulation.state.digest());
-    let (each, checked) = (bytes / files, started.elapsed());
+    let each = bytes / files;
+    let checked = started.elapsed();
     println!(
         "memory: snapshot of {bytes} bytes, {each} for each file; written in {written:.2?}, checked in {checked:.2?}"
     );
@@ -75,23 +80,28 @@ fn build(files: u64, folder: &Path) {
 fn shorten_logs(state: &mut State) {
     use parameter_names::{FEED_KEPT, MAX_ACTIVITY, MAX_HISTORY, MAX_TRANSFERS};
     for name in [MAX_TRANSFERS, MAX_ACTIVITY, MAX_HISTORY, FEED_KEPT] {
-        let (name, value) = (name.to_owned(), Some("100".to_owned()));
+        let name = name.to_owned();
+        let value = Some("100".to_owned());
         let change = ParameterChange { name, node: None, value, expected_version: None };
         state.apply(&Command::set_parameter(change, "parts".to_owned(), state.clock_ms())).unwrap();
     }
 }
 
 fn load(folder: &Path) {
-    let (before, started) = (resident_bytes(), Instant::now());
+    let before = resident_bytes();
+    let started = Instant::now();
     let earlier = State::decode_snapshot(&mut open(&folder.join("earlier"))).unwrap();
-    let (loaded, bytes, files) =
-        (started.elapsed(), resident_bytes().saturating_sub(before), earlier.files.len() as u64);
+    let loaded = started.elapsed();
+    let bytes = resident_bytes().saturating_sub(before);
+    let files = earlier.files.len() as u64;
     println!("memory: {files} files loaded in {loaded:.2?}, {} bytes for each file", bytes / files);
 
     let started = Instant::now();
     let later = State::decode_snapshot_sharing(&mut open(&folder.join("later")), &mut |_, _| (), &earlier).unwrap();
-    let (installed, both_bytes) = (started.elapsed(), resident_bytes().saturating_sub(before));
-    let (files, factor) = (later.files.len(), both_bytes as f64 / bytes as f64);
+    let installed = started.elapsed();
+    let both_bytes = resident_bytes().saturating_sub(before);
+    let files = later.files.len();
+    let factor = both_bytes as f64 / bytes as f64;
     println!(
         "memory: {files} files loaded beside them in {installed:.2?}; both states take {factor:.2} times the memory"
     );

@@ -48,8 +48,10 @@ pub(crate) fn measure(criterion: &mut Criterion) {
 
 /// Creates two connected nodes; node 1 dials node 2.
 async fn pair() -> (Mesh, Mesh) {
-    let (authority, secret) = (tls::authority(), ClusterSecret::generate().unwrap());
-    let (first, second) = (node(1, &authority, &secret).await, node(2, &authority, &secret).await);
+    let authority = tls::authority();
+    let secret = ClusterSecret::generate().unwrap();
+    let first = node(1, &authority, &secret).await;
+    let second = node(2, &authority, &secret).await;
     first.set_peers(BTreeMap::from([(SECOND, second.local_address().to_owned())]));
     first.connected(SECOND, TrafficClass::Control, TIMEOUT).await.unwrap();
     (first, second)

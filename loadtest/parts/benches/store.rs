@@ -58,7 +58,9 @@ fn digest() -> BlobDigest {
 }
 
 async fn fill(folder: &Path, blobs: u64) {
-    let (store, digest, mut writers) = (open(folder, "holder"), digest(), JoinSet::new());
+    let store = open(folder, "holder");
+    let digest = digest();
+    let mut writers = JoinSet::new();
     for first in 0..WRITERS {
         let store = store.clone();
         writers.spawn(async move {
@@ -72,10 +74,12 @@ async fn fill(folder: &Path, blobs: u64) {
 }
 
 async fn start_and_copy(folder: &Path) {
-    let (before, started) = (resident_bytes(), Instant::now());
+    let before = resident_bytes();
+    let started = Instant::now();
     let holder = open(folder, "holder");
     // In a store that is an hour old, no blob waits for its confirmation.
-    let (opened, last) = (started.elapsed(), holder.iter_after(None).last().unwrap().0);
+    let opened = started.elapsed();
+    let last = holder.iter_after(None).last().unwrap().0;
     while !holder.is_confirmed(last) {
         holder.confirm(|_| true);
     }
@@ -84,7 +88,8 @@ async fn start_and_copy(folder: &Path) {
         tokio::time::sleep(Duration::from_secs(2)).await;
         flotilla_allocator::breathe();
     }
-    let (blobs, bytes) = (holder.len(), resident_bytes().saturating_sub(before));
+    let blobs = holder.len();
+    let bytes = resident_bytes().saturating_sub(before);
     println!("store: {blobs} small blobs opened in {opened:.2?}, {} bytes for each blob", bytes / blobs as u64);
 
     let digest = digest();

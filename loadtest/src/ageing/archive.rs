@@ -220,7 +220,8 @@ impl SegmentFiles<'_> {
     fn write(&mut self, state: &mut State, key: &DataKey) -> Result<()> {
         while let Some(job) = next_job(state, true) {
             let draft = job.build(&*self, state)?;
-            let (clear, now_ms) = (draft.bytes(), state.clock_ms());
+            let clear = draft.bytes();
+            let now_ms = state.clock_ms();
             let blob = new_blob(now_ms);
             let mut command = draft.command(blob, sha256(clear), vec![NodeId(1), NodeId(2)], now_ms);
             if !clear.is_empty() {

@@ -20,7 +20,8 @@ struct Cost {
 
 impl Cost {
     fn check(&self, what: &str, available: u64, files: u64, uploads: u64) -> Result<()> {
-        let (fixed, available) = (self.base + self.upload * uploads as f64, available as f64);
+        let fixed = self.base + self.upload * uploads as f64;
+        let available = available as f64;
         let needed = fixed + self.file * files as f64;
         if needed <= available {
             return Ok(());

@@ -59,7 +59,10 @@ pub(super) fn discard(dir: &Path) -> std::io::Result<()> {
 pub(super) async fn open(binary: &Path, dir: &Path, bank: Bank, goals: &mut Goals) -> Result<Testbed> {
     let is_new = kept_bank(dir)?.is_none();
     if is_new {
-        let (begun, hash, binary, dir) = (Instant::now(), password_hash().await?, binary.to_owned(), dir.to_owned());
+        let begun = Instant::now();
+        let hash = password_hash().await?;
+        let binary = binary.to_owned();
+        let dir = dir.to_owned();
         tokio::task::spawn_blocking(move || restore(&binary, &dir, &bank, &hash, |archive| archive.add_files(&bank)))
             .await??;
         goals.add("generation and restore", begun.elapsed().as_secs_f64(), "s", Limit::None);
@@ -78,8 +81,9 @@ pub(super) async fn open(binary: &Path, dir: &Path, bank: Bank, goals: &mut Goal
     let testbed = Testbed { cluster };
     testbed.settled().await?;
     let nodes = (0..usize::from(NODES)).map(|index| testbed.administrator(index)).collect::<Result<Vec<_>>>()?;
-    let (nodes, begun, name) =
-        (nodes.iter().collect::<Vec<_>>(), Instant::now(), "repair of small files, for new nodes");
+    let nodes = nodes.iter().collect::<Vec<_>>();
+    let begun = Instant::now();
+    let name = "repair of small files, for new nodes";
     match repair(&nodes).await? {
         _ if !is_new => goals.skip(name, "only a new cluster lacks copies"),
         0 => goals.skip(name, "all files were copied while the nodes joined"),
@@ -137,7 +141,9 @@ pub(super) async fn await_indexes(nodes: &[&Client]) -> Result<()> {
 
 /// Polls `remaining` until it returns 0.
 async fn count_down(what: &str, remaining: impl AsyncFn() -> Result<u64>) -> Result<()> {
-    let (mut last, mut advanced, mut reported) = (u64::MAX, Instant::now(), Instant::now());
+    let mut last = u64::MAX;
+    let mut advanced = Instant::now();
+    let mut reported = Instant::now();
     loop {
         let left = remaining().await;
         match left {

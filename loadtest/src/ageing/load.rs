@@ -67,7 +67,8 @@ pub(super) async fn on_aged_cluster(
     goals: &mut Goals,
 ) -> Result<Run> {
     let target = &cluster.target;
-    let (loading, repairing) = (Box::pin(trial(cluster, scenario)), Box::pin(repair_after_loss(target)));
+    let loading = Box::pin(trial(cluster, scenario));
+    let repairing = Box::pin(repair_after_loss(target));
     let ((run, loads), repair) = match futures::future::select(loading, repairing).await {
         Either::Left((ended, _)) if target.lost.read().is_empty() => (ended, Err(anyhow::anyhow!("no node was lost"))),
         Either::Left((ended, repairing)) => (ended, repairing.await),
@@ -91,7 +92,8 @@ pub(super) async fn on_aged_cluster(
 async fn repair_after_loss(target: &Target) -> Result<(u64, f64)> {
     let first_lost = async || Ok(target.lost.read().first().copied());
     let lost = wait_closely("a node is lost", Duration::MAX, first_lost).await?;
-    let (begun, nodes) = (Instant::now(), running_nodes(target));
+    let begun = Instant::now();
+    let nodes = running_nodes(target);
     let before = repaired(&nodes).await?;
     // Until then the node's copies still count.
     for node in &nodes {
@@ -140,7 +142,8 @@ fn growth(node: &NodeRecord, duration_s: f64, allowed_per_s: f64, of: fn(&Sample
         let values: Vec<f64> = node.samples.iter().filter(is_inside).map(of).collect();
         (!values.is_empty()).then(|| Figure::of("", "", values).median)
     };
-    let (early, late) = (median(1.0)?, median(4.0)?);
+    let early = median(1.0)?;
+    let late = median(4.0)?;
     Some([early, late, (late - allowed_per_s * duration_s * 0.6 - early) / early * 100.0])
 }
 

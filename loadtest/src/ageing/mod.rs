@@ -105,8 +105,9 @@ impl AgeArguments {
 }
 
 pub(crate) async fn run(arguments: &AgeArguments) -> Result<()> {
-    let (binary, report_folder, temporary) =
-        (arguments.binary.path()?, arguments.report_folder()?, tempfile::tempdir()?);
+    let binary = arguments.binary.path()?;
+    let report_folder = arguments.report_folder()?;
+    let temporary = tempfile::tempdir()?;
     let dir = arguments.dir.clone().unwrap_or_else(|| temporary.path().join("aged"));
     let kept = cluster::kept_bank(&dir)?;
     let bank = arguments.bank(kept)?;

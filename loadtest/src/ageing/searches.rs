@@ -42,7 +42,8 @@ impl Lookup {
 
     /// Fails unless the answer has the file. A search includes all its pages, so it also proves that nothing else matches.
     async fn find(self, node: &Client, file: &BankFile) -> Result<()> {
-        let (id, any) = (file.transfer_id(), TransferQuery::default());
+        let id = file.transfer_id();
+        let any = TransferQuery::default();
         let mut query = match self {
             Self::Name => TransferQuery { contains: Some(file.reference()), ..any },
             Self::Checksum => TransferQuery { sha256: Some(file.sha256.to_string()), ..any },
@@ -55,7 +56,8 @@ impl Lookup {
             }
             Self::Download => return find_download(node, file).await,
             Self::Receipt => {
-                let (receipt, checksum) = (node.transfer_receipt(id.0).await?, file.sha256.to_string());
+                let receipt = node.transfer_receipt(id.0).await?;
+                let checksum = file.sha256.to_string();
                 ensure!(String::from_utf8_lossy(&receipt).contains(&checksum), "the receipt lacks its checksum");
                 return Ok(());
             }
@@ -99,7 +101,9 @@ async fn find_download(node: &Client, file: &BankFile) -> Result<()> {
 
 /// Each lookup has other files and takes the nodes in turn, so that none finds its records in a cache.
 pub(super) async fn measure(target: &Target, bank: &Bank, goals: &mut Goals) -> Result<Check> {
-    let (nodes, first, mut wrong) = (running_nodes(target), first_kept_file(bank)?, Vec::new());
+    let nodes = running_nodes(target);
+    let first = first_kept_file(bank)?;
+    let mut wrong = Vec::new();
     let files = (bank.files / 1000).clamp(3, FILES_MAX);
     let lookups = files * Lookup::ALL.len() as u64;
     for (offset, lookup) in (0..).zip(Lookup::ALL) {

@@ -78,7 +78,9 @@ async fn count_records(target: &Target) -> Result<String> {
 }
 
 async fn read_records(target: &Target, bank: &Bank, sample: &[Vec<BankFile>]) -> Result<String> {
-    let (nodes, first, mut records) = (running_nodes(target), first_kept_file(bank)?, 0);
+    let nodes = running_nodes(target);
+    let first = first_kept_file(bank)?;
+    let mut records = 0;
     for (files, node) in sample.iter().zip(nodes.iter().cycle()) {
         let Some(account) = files.first().map(|file| file.account.as_str()) else { continue };
         let transfers: HashMap<_, _> =

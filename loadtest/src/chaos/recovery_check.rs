@@ -78,14 +78,16 @@ async fn copies(site: &RunCluster) -> Result<String> {
 }
 
 fn footprint(site: &RunCluster, own: &OwnCluster) -> Result<String> {
-    let (mut memory, mut descriptors) = (0.0_f64, 0);
+    let mut memory = 0.0_f64;
+    let mut descriptors = 0;
     for node in site.target.entrances() {
         let process = own.node(node.number, |node| node.process_id().context("a node is not running"))?;
         let (_, resident_mib) = state_and_memory(process)?;
         let open = std::fs::read_dir(format!("/proc/{process}/fd"))?.count();
         ensure!(resident_mib <= RESIDENT_MIB_MAX, "node {} uses {resident_mib:.0} MiB of memory", node.number);
         ensure!(open <= DESCRIPTORS_MAX, "node {} has {open} descriptors open", node.number);
-        (memory, descriptors) = (memory.max(resident_mib), descriptors.max(open));
+        memory = memory.max(resident_mib);
+        descriptors = descriptors.max(open);
     }
     Ok(format!("at most {memory:.0} MiB and {descriptors} descriptors per node"))
 }

@@ -58,7 +58,8 @@ impl Summary {
             let mut gaps = line.gaps_ms.clone();
             gaps.sort_by(f64::total_cmp);
             let seconds = |gap: Option<&f64>| gap.map_or_else(|| "-".to_owned(), |gap| format!("{:.1}", gap / 1000.0));
-            let (median, worst) = (seconds(gaps.get(gaps.len() / 2)), seconds(gaps.last()));
+            let median = seconds(gaps.get(gaps.len() / 2));
+            let worst = seconds(gaps.last());
             [fault.name(), line.rounds.to_string(), line.breached.to_string(), median, worst]
         });
         let mut faults = table(header, 1, rows).to_string();

@@ -63,11 +63,13 @@ mod tests {
     #[test]
     fn a_missing_changed_shorter_or_longer_copy_is_found() {
         let dir = tempfile::tempdir().unwrap();
-        let (original, copy) = (dir.path().join("original"), dir.path().join("copy"));
+        let original = dir.path().join("original");
+        let copy = dir.path().join("copy");
         write_digits(&original, CHUNK_BYTES + 2).unwrap();
         assert!(check_copy(&original, &copy).is_err());
         let text = fs::read(&original).unwrap();
-        let (whole, start) = (text.as_slice(), &text[..text.len() - 1]);
+        let whole = text.as_slice();
+        let start = &text[..text.len() - 1];
         for (head, tail, is_same) in [(whole, "", true), (start, "", false), (start, "x", false), (whole, "x", false)] {
             fs::write(&copy, [head, tail.as_bytes()].concat()).unwrap();
             assert_eq!(check_copy(&original, &copy).is_ok(), is_same, "{} bytes and {tail:?}", head.len());

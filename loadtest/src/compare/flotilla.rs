@@ -33,8 +33,10 @@ pub(super) async fn measure(
     group: Group,
     setup: &ComparisonSetup<'_>,
 ) -> Result<RoundResult> {
-    let (arguments, sizes) = (setup.arguments, &setup.arguments.sizes);
-    let (network, base_port) = (NodeNetwork::Loopback, setup.base_port);
+    let arguments = setup.arguments;
+    let sizes = &setup.arguments.sizes;
+    let network = NodeNetwork::Loopback;
+    let base_port = setup.base_port;
     let mut testbed = match group {
         Group::SftpOneNode => Testbed::start_in_places(network, binary, dir, base_port, &[Place::default()]).await?,
         Group::SftpZones => {
@@ -71,7 +73,8 @@ pub(super) async fn measure(
 }
 
 async fn of_events(testbed: &Testbed, arguments: &CompareArguments) -> Result<Values> {
-    let (stream, duration) = (&arguments.stream, arguments.run.duration());
+    let stream = &arguments.stream;
+    let duration = arguments.run.duration();
     events::prepare(testbed, stream).await?;
     let load = EventLoad::of(testbed, stream).await?;
     let mut values = Values::new();

@@ -201,7 +201,8 @@ fn row(rounds: &Rounds, subject: &ComparedMetric) -> Result<Row> {
         anyhow::Ok(Figure::of(&subject.key, subject.unit, runs))
     };
     let flotilla = figure(rounds.get(&Contender::Flotilla).context("Flotilla was not measured")?)?;
-    let (mut rivals, mut programs) = (Vec::new(), Vec::new());
+    let mut rivals = Vec::new();
+    let mut programs = Vec::new();
     for (contender, values) in rounds {
         match contender {
             Contender::Rival(rival) if subject.is_measured_for(*rival) => {

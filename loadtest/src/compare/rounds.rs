@@ -35,14 +35,19 @@ pub(super) struct ComparisonSetup<'a> {
 
 impl<'a> ComparisonSetup<'a> {
     pub(super) async fn prepare(arguments: &'a CompareArguments, dir: PathBuf) -> Result<Self> {
-        let (binary, groups) = (arguments.cluster.binary()?, arguments.groups());
+        let binary = arguments.cluster.binary()?;
+        let groups = arguments.groups();
         let beside = |name: &str| anyhow::Ok(std::env::current_exe()?.with_file_name(name));
         let programs = arguments.programs.clone().map_or_else(|| beside("peers"), Ok)?;
-        let (mut peers, mut minio, mut sources, mut step_inputs) = (None, None, None, None);
+        let mut peers = None;
+        let mut minio = None;
+        let mut sources = None;
+        let mut step_inputs = None;
         if groups.iter().any(|group| group.uses_peers() && !arguments.rivals(*group).is_empty()) {
             progress("installing any missing rival servers");
             let program = arguments.peers_program.clone().map_or_else(|| beside("flotilla-loadtest-peers"), Ok)?;
-            let (windows, seconds) = (&arguments.stream.windows, arguments.run.seconds);
+            let windows = &arguments.stream.windows;
+            let seconds = arguments.run.seconds;
             peers = Some(Peers::prepare(program, programs.clone(), windows, seconds, arguments.kills).await?);
         }
         if groups.iter().any(|group| arguments.rivals(*group).contains(&Rival::Minio)) {
@@ -58,7 +63,8 @@ impl<'a> ComparisonSetup<'a> {
         if groups.contains(&Group::Steps) {
             step_inputs = Some(StepInputs::make(&arguments.sizes).await?);
         }
-        let (base_port, about) = (free_base_port(3)?, BTreeMap::new());
+        let base_port = free_base_port(3)?;
+        let about = BTreeMap::new();
         Ok(Self { arguments, base_port, about, binary, dir, peers, minio, sources, step_inputs })
     }
 

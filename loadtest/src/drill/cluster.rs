@@ -125,7 +125,8 @@ impl DrillCluster {
     }
 
     pub(super) fn begin_fault(&self, plan: RoundPlan) -> Result<()> {
-        let (zone, other) = (plan.zone.nodes(), plan.zone.other().nodes());
+        let zone = plan.zone.nodes();
+        let other = plan.zone.other().nodes();
         match plan.fault {
             Fault::Killed => self.own.kill_together(&zone),
             Fault::Cut(packets) => {
@@ -198,7 +199,8 @@ impl DrillCluster {
     /// Fails if a run of the schedule has stopped, and would need a person to continue.
     pub(super) async fn check_queue(&self) -> Result<()> {
         let queue = self.status(1).await?.queue;
-        let (dead, unknown) = (queue.dead, queue.outcome_unknown);
+        let dead = queue.dead;
+        let unknown = queue.outcome_unknown;
         ensure!(dead + unknown == 0, "events wait for an operator: {dead} failed, {unknown} with an unknown outcome");
         Ok(())
     }

@@ -69,10 +69,12 @@ pub(crate) struct DrillArguments {
 
 /// Runs the drill, writes the report, and fails if anything was lost or the drill could not be completed.
 pub(crate) async fn run(arguments: &DrillArguments) -> Result<()> {
-    let (started_at, begun) = (jiff::Timestamp::now(), Instant::now());
+    let started_at = jiff::Timestamp::now();
+    let begun = Instant::now();
     let default_dir = || PathBuf::from(format!("drill-{}", started_at.strftime("%Y%m%dT%H%M%S")));
     let report_dir = arguments.report.clone().unwrap_or_else(default_dir);
-    let (binary, (dir, _temporary)) = (arguments.cluster.binary()?, arguments.cluster.folder()?);
+    let binary = arguments.cluster.binary()?;
+    let (dir, _temporary) = arguments.cluster.folder()?;
     let mut record = circumstances::empty_record(arguments, &binary, started_at)?;
     report::prepare_folder(&report_dir)?;
     let outcome = match arguments.promotions {
@@ -107,8 +109,8 @@ async fn promote_repeatedly(
     record: &mut DrillRecord,
 ) -> Result<()> {
     for number in 1..=count {
-        let (dir, round_trip) =
-            (dir.join(format!("promotion-{number}")), Duration::from_millis(arguments.reserve_round_trip_ms));
+        let dir = dir.join(format!("promotion-{number}"));
+        let round_trip = Duration::from_millis(arguments.reserve_round_trip_ms);
         let cluster = DrillCluster::with_one_site(binary, &dir, round_trip).await?;
         record
             .program

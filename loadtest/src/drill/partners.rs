@@ -113,7 +113,8 @@ impl DrillLoad {
 
     fn of(partners: Vec<DrillPartner>, target: &Arc<Target>, interval: Duration) -> Self {
         let stop = watch::Sender::new(false);
-        let (ledger, mut tasks) = (Arc::<Mutex<Ledger>>::default(), JoinSet::new());
+        let ledger = Arc::<Mutex<Ledger>>::default();
+        let mut tasks = JoinSet::new();
         for partner in &partners {
             let interval = if partner.account == ARCHIVE { interval } else { interval * PAYMENT_SPACING };
             let offset = interval.mul_f64(partner.index as f64 / partners.len() as f64);
@@ -186,7 +187,8 @@ async fn keep_uploading(
     stop: watch::Receiver<bool>,
 ) {
     pace.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
-    let (mut session, mut waiting_since) = (None, None);
+    let mut session = None;
+    let mut waiting_since = None;
     // Each attempt has a new name. A repeated name would let a file with an unknown outcome reach the site twice, through no fault of the
     // cluster.
     for number in 0_u64.. {

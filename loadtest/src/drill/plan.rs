@@ -75,7 +75,8 @@ pub(super) struct RoundPlan {
 impl RoundPlan {
     /// The faults take turns. Each has met both zones, with and without the primary, after 16 rounds, and both directions after 32.
     pub(super) fn of(number: u32) -> Self {
-        let (index, cycle) = (number - 1, (number - 1) / 4);
+        let index = number - 1;
+        let cycle = (number - 1) / 4;
         let one_way = if (cycle + cycle / 4).is_multiple_of(2) { Packets::Outgoing } else { Packets::Incoming };
         let faults = [Fault::Killed, Fault::Cut(Packets::Both), Fault::Cut(one_way), Fault::Split];
         let zone = if (index + cycle / 2).is_multiple_of(2) { Zone::East } else { Zone::West };

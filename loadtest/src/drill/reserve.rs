@@ -21,7 +21,8 @@ const READ_PATIENCE: Duration = Duration::from_secs(2);
 
 /// Plays a round, and returns the highest possible loss that the reserve reports meanwhile.
 pub(super) async fn highest_loss_ms(cluster: &DrillCluster, playing: impl Future<Output = ()>) -> Result<u64> {
-    let (mut highest_ms, mut failure) = (None, None);
+    let mut highest_ms = None;
+    let mut failure = None;
     let sample = async {
         loop {
             match cluster.ask(RESERVE, Client::reserve).await {
@@ -55,7 +56,8 @@ pub(super) async fn promote(
     load: &mut DrillLoad,
     inbox: &mut Inbox,
 ) -> Result<PromotionRecord> {
-    let (lost_at, lost_at_time) = (Instant::now(), jiff::Timestamp::now());
+    let lost_at = Instant::now();
+    let lost_at_time = jiff::Timestamp::now();
     cluster.own.kill_together(&VOTERS)?;
     load.stop().await;
     let answer = take_over(cluster, RESERVE).await?;
@@ -77,7 +79,8 @@ pub(super) async fn promote(
     let duplicates = inbox.take_duplicates();
     ensure!(duplicates.is_empty(), "these files reached the site twice: {}", examples(&duplicates));
     let is_promised = |upload: &&&Upload| lost_at.saturating_duration_since(upload.acknowledged) > announced;
-    let (files, files_promised) = (expected.len() as u64, expected.iter().filter(is_promised).count() as u64);
+    let files = expected.len() as u64;
+    let files_promised = expected.iter().filter(is_promised).count() as u64;
     Ok(PromotionRecord { files, files_promised, took_s, ..compare(&findings, lost_at, announced) })
 }
 

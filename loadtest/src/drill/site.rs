@@ -33,7 +33,8 @@ impl ReceivingSite {
     pub(super) async fn start(cluster: &DrillCluster, dir: &Path) -> Result<Self> {
         let inbox = Inbox::watch(dir.join("inbox"))?;
         let at = dir.display();
-        let (host_key, user_key) = (format!("{at}/host"), format!("{at}/user"));
+        let host_key = format!("{at}/host");
+        let user_key = format!("{at}/user");
         for key in [&host_key, &user_key] {
             output_of("ssh-keygen", &["-q", "-t", "ed25519", "-N", "", "-f", key])?;
         }
@@ -55,7 +56,8 @@ impl ReceivingSite {
         let described = output_of("ssh-keygen", &["-l", "-f", &host_key])?;
         let host_keys =
             format!("host_keys={}", described.split(' ').nth(1).context("ssh-keygen printed no fingerprint")?);
-        let (server, user) = (url_of(address, &inbox.dir)?, format!("user={}", output_of("id", &["-un"])?));
+        let server = url_of(address, &inbox.dir)?;
+        let user = format!("user={}", output_of("id", &["-un"])?);
         let site =
             ["integration", "set", "site", "bank", "--server", &server, "--secret-file", &user_key, &user, &host_keys];
         cluster.command(1, &site).await?;
@@ -166,7 +168,8 @@ mod tests {
     #[test]
     fn missing_damaged_and_repeated_deliveries_are_found() {
         let folder = tempfile::tempdir().unwrap();
-        let (dir, start) = (folder.path(), Instant::now());
+        let dir = folder.path();
+        let start = Instant::now();
         let mut inbox = Inbox::watch(dir.to_owned()).unwrap();
         let deliver = |upload: &Upload, skipped: usize| {
             let bytes: Vec<u8> = upload.contents.chunks().flatten().skip(skipped).collect();

@@ -80,7 +80,8 @@ fn compare(empty: Rates, full: Rates, collector: &mut Collector) {
 
 async fn fill(testbed: &Testbed, load: &EventLoad<'_>, backlog: Backlog, collector: &mut Collector) -> Result<()> {
     let lines = EventLines::new(KIND, backlog.data_bytes as usize, Some(NOT_BEFORE));
-    let (mut done, mut rates) = (0, Vec::new());
+    let mut done = 0;
+    let mut rates = Vec::new();
     while done < backlog.count {
         let count = PORTION.min(backlog.count - done);
         let driven =

@@ -42,7 +42,8 @@ pub(crate) enum Pace {
 
 impl Driver {
     pub(crate) async fn new(testbed: &Testbed, arguments: &StreamArguments) -> Result<Self> {
-        let (primary, nodes) = (testbed.primary().await?, testbed.cluster.nodes.len());
+        let primary = testbed.primary().await?;
+        let nodes = testbed.cluster.nodes.len();
         let index = |connection: usize| match arguments.through {
             EntryNode::Primary => primary,
             EntryNode::Secondary => primary + 1 + connection % (nodes - 1),
@@ -62,12 +63,14 @@ impl Driver {
     }
 
     pub(crate) async fn run(&self, lines: &EventLines, pace: Pace) -> Result<DriverResult> {
-        let (lines, processes) = (lines.clone(), self.processes.clone());
+        let lines = lines.clone();
+        let processes = self.processes.clone();
         let shares = shares(&self.targets, pace);
         on_own_thread("publisher", async move {
             let connections = try_join_all(shares.iter().map(|(target, _)| warm(target, lines.clone()))).await?;
             let acknowledged = connections.len() as u64 * WARM_UP;
-            let (meter, begun) = (Meter::start(processes)?, Instant::now());
+            let meter = Meter::start(processes)?;
+            let begun = Instant::now();
             let mut tasks = JoinSet::new();
             for ((mut connection, mut lines), (_, pace)) in connections.into_iter().zip(shares) {
                 // The tasks are joined below.
@@ -79,7 +82,8 @@ impl Driver {
                     anyhow::Ok((connection, published?))
                 });
             }
-            let (mut whole, mut connections): (Option<Published>, _) = (None, Vec::new());
+            let mut whole: Option<Published> = None;
+            let mut connections = Vec::new();
             while let Some(ended) = tasks.join_next().await {
                 let (connection, published) = ended??;
                 connections.push(connection);

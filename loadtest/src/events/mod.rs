@@ -86,7 +86,8 @@ pub(crate) async fn run(arguments: &EventsArguments, dir: &Path, collector: &mut
     }
     let mut testbed = Testbed::start(&arguments.cluster.binary()?, dir).await?;
     prepare(&testbed, &arguments.stream).await?;
-    let (run, stream) = (&arguments.run, &arguments.stream);
+    let run = &arguments.run;
+    let stream = &arguments.stream;
     rate_figures(&testbed, run, stream, |measurement| arguments.wants(measurement), collector).await?;
     if arguments.wants(Measurement::Workers) {
         workers_figures(&testbed, arguments, collector).await?;
@@ -144,7 +145,8 @@ async fn rate_figures(
 }
 
 async fn workers_figures(testbed: &Testbed, arguments: &EventsArguments, collector: &mut Collector) -> Result<()> {
-    let (load, processes) = (EventLoad::of(testbed, &arguments.stream).await?, testbed.process_ids());
+    let load = EventLoad::of(testbed, &arguments.stream).await?;
+    let processes = testbed.process_ids();
     for workers in &arguments.workers {
         load.queue.set_workers(workers / testbed.cluster.nodes.len() as u64).await?;
         let runs =

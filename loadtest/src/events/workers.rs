@@ -48,10 +48,15 @@ pub(crate) async fn run(
     queue.resume().await?;
 
     tokio::time::sleep(WARM_UP).await;
-    let (meter, begun, from, totals) =
-        (Meter::start(processes.to_vec())?, Instant::now(), queue.statistics().await?, sink.totals());
+    let meter = Meter::start(processes.to_vec())?;
+    let begun = Instant::now();
+    let from = queue.statistics().await?;
+    let totals = sink.totals();
     tokio::time::sleep(duration).await;
-    let (usage, elapsed, to, seen_later) = (meter.stop()?, begun.elapsed(), queue.statistics().await?, sink.totals());
+    let usage = meter.stop()?;
+    let elapsed = begun.elapsed();
+    let to = queue.statistics().await?;
+    let seen_later = sink.totals();
     ensure!(to.queue.ready > 0, "the queue ran dry: {:?}", to.queue);
     queue.wait_completed(before.completed_total + driven.acknowledged, DRAIN_DEADLINE).await?;
     ensure!(sink.totals().broken == 0, "{} webhook requests were interrupted", sink.totals().broken);

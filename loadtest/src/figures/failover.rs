@@ -107,7 +107,9 @@ async fn first_write(clients: &[(reqwest::Client, String)], round: u32, begun: I
                     bail!("no write was acknowledged within {DEADLINE:?}");
                 }
                 for (index, (client, base)) in clients.iter().enumerate() {
-                    let (client, base, sender) = (client.clone(), base.clone(), sender.clone());
+                    let client = client.clone();
+                    let base = base.clone();
+                    let sender = sender.clone();
                     let name = format!("round-{round}-{index}-{number}");
                     writers.spawn(async move {
                         if put(&client, &base, &name).await.is_ok() {

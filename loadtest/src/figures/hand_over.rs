@@ -25,7 +25,8 @@ struct WriteOutcomes {
 }
 
 pub(super) async fn measure(testbed: &Testbed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
-    let (mut gaps_ms, mut failed) = (Vec::new(), Vec::new());
+    let mut gaps_ms = Vec::new();
+    let mut failed = Vec::new();
     for round in 0..arguments.kills {
         let outcomes = hand_over(testbed, round).await?;
         gaps_ms.push(longest_gap(outcomes.acknowledged).as_secs_f64() * 1000.0);
@@ -38,10 +39,12 @@ pub(super) async fn measure(testbed: &Testbed, arguments: &FiguresArguments, col
 
 async fn hand_over(testbed: &Testbed, round: u32) -> Result<WriteOutcomes> {
     let primary = testbed.primary().await?;
-    let ((stop, stopped), outcomes) = (watch::channel(false), Arc::<Mutex<WriteOutcomes>>::default());
+    let (stop, stopped) = watch::channel(false);
+    let outcomes = Arc::<Mutex<WriteOutcomes>>::default();
     let mut writers = JoinSet::new();
     for (index, node) in testbed.cluster.nodes.iter().enumerate() {
-        let (client, url) = (testbed.client()?, node.transfer_url());
+        let client = testbed.client()?;
+        let url = node.transfer_url();
         // Connect and log in before the hand-over.
         put(&client, &url, &format!("before-{round}-{index}")).await?;
         writers.spawn(write(client, url, format!("hand-over-{round}-{index}"), stopped.clone(), Arc::clone(&outcomes)));
@@ -65,12 +68,15 @@ async fn write(
     stopped: watch::Receiver<bool>,
     outcomes: Arc<Mutex<WriteOutcomes>>,
 ) {
-    let (mut tick, mut writes) = (tokio::time::interval(PERIOD), JoinSet::new());
+    let mut tick = tokio::time::interval(PERIOD);
+    let mut writes = JoinSet::new();
     let mut number = 0u64;
     while !*stopped.borrow() {
         tick.tick().await;
-        let (client, url, outcomes, name) =
-            (client.clone(), url.clone(), Arc::clone(&outcomes), format!("{name}-{number}"));
+        let client = client.clone();
+        let url = url.clone();
+        let outcomes = Arc::clone(&outcomes);
+        let name = format!("{name}-{number}");
         number += 1;
         writes.spawn(async move {
             let put = put(&client, &url, &name).await;

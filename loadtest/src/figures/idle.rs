@@ -11,7 +11,8 @@ use crate::testbed::Testbed;
 
 /// Measures resident memory and CPU usage (as a share of one core) of all three nodes in each run.
 pub(super) async fn measure(testbed: &Testbed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
-    let (mut memory, mut cpu) = (Vec::new(), Vec::new());
+    let mut memory = Vec::new();
+    let mut cpu = Vec::new();
     for _ in 0..arguments.run.runs {
         let nodes = testbed.cluster.nodes.len();
         let mut before = Vec::new();

@@ -23,7 +23,8 @@ const DRAIN_DEADLINE: Duration = Duration::from_secs(120);
 pub(super) async fn measure(testbed: &Testbed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
     let queue = Queue::of(testbed)?;
     queue.set_workers(WORKERS).await?;
-    let (mut published, mut completed) = (Vec::new(), Vec::new());
+    let mut published = Vec::new();
+    let mut completed = Vec::new();
     for run in 0..arguments.run.runs {
         let before = queue.statistics().await?;
         let begun = Instant::now();

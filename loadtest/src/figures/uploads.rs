@@ -52,7 +52,8 @@ pub(crate) async fn upload_files_of(
     clients: usize,
     duration: Duration,
 ) -> Result<Requests> {
-    let (body, partners) = (contents(bytes), Partner::many(testbed, clients, PLAIN_ACCOUNT));
+    let body = contents(bytes);
+    let partners = Partner::many(testbed, clients, PLAIN_ACCOUNT);
     repeat_for(duration, testbed.process_ids(), partners, move |partner: Arc<Partner>, _| {
         let body = body.clone();
         async move { partner.put(&next_name(), body).await }
@@ -66,7 +67,8 @@ pub(super) async fn large_file(
     arguments: &FiguresArguments,
     collector: &mut Collector,
 ) -> Result<()> {
-    let (mut up, mut down) = (Vec::new(), Vec::new());
+    let mut up = Vec::new();
+    let mut down = Vec::new();
     for run in 0..arguments.run.runs {
         let name = format!("large-{run}.bin");
         up.push(upload_large(testbed, 1, &name, arguments.large_mib).await?);
@@ -98,7 +100,8 @@ pub(crate) async fn upload_large(testbed: &Testbed, node: usize, name: &str, mib
 
 /// Returns the rate in MB/s.
 pub(crate) async fn download_large(testbed: &Testbed, node: usize, name: &str, mib: u64) -> Result<f64> {
-    let (request, total) = (request(testbed, node, Method::GET, name)?, mib << 20);
+    let request = request(testbed, node, Method::GET, name)?;
+    let total = mib << 20;
     let begun = Instant::now();
     let mut answer = request.send().await?.error_for_status()?;
     let mut length = 0;

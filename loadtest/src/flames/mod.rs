@@ -63,7 +63,8 @@ impl Load {
     fn title(self, stream: &StreamArguments) -> String {
         match self {
             Self::Publish => {
-                let (bytes, window) = (stream.data_bytes, window(stream));
+                let bytes = stream.data_bytes;
+                let window = window(stream);
                 format!("Three nodes, {bytes}-byte events published with a window of {window}")
             }
             Self::SmallFiles => format!("Three nodes, 64 KiB files uploaded by {UPLOADERS} clients"),

@@ -24,7 +24,8 @@ fn path(folder: &str, number: u64) -> String {
 }
 
 pub(super) async fn add(testbed: &Testbed, count: u64) -> Result<()> {
-    let (body, partners) = (contents(FILE_BYTES), Partner::many(testbed, CLIENTS_WHILE_IT_GROWS, PLAIN_ACCOUNT));
+    let body = contents(FILE_BYTES);
+    let partners = Partner::many(testbed, CLIENTS_WHILE_IT_GROWS, PLAIN_ACCOUNT);
     share_out("files", count, partners, move |partner, number| {
         let body = body.clone();
         async move { partner.put(&path("grown", number), body).await }
@@ -34,9 +35,11 @@ pub(super) async fn add(testbed: &Testbed, count: u64) -> Result<()> {
 
 /// Returns uploads per second.
 pub(super) async fn upload_for(testbed: &Testbed, duration: Duration) -> Result<f64> {
-    let (body, partners) = (contents(FILE_BYTES), Partner::many(testbed, CLIENTS, PLAIN_ACCOUNT));
+    let body = contents(FILE_BYTES);
+    let partners = Partner::many(testbed, CLIENTS, PLAIN_ACCOUNT);
     let upload = move |partner: Arc<Partner>, _| {
-        let (name, body) = (path("measured", MEASURED.fetch_add(1, Ordering::Relaxed)), body.clone());
+        let name = path("measured", MEASURED.fetch_add(1, Ordering::Relaxed));
+        let body = body.clone();
         async move { partner.put(&name, body).await }
     };
     Ok(repeat_for(duration, testbed.process_ids(), partners, upload).await?.rate)
@@ -44,11 +47,12 @@ pub(super) async fn upload_for(testbed: &Testbed, duration: Duration) -> Result<
 
 /// Returns downloads per second, spread over all `count` files that were added.
 pub(super) async fn download_for(testbed: &Testbed, count: u64, duration: Duration) -> Result<f64> {
-    let (body, partners) = (contents(FILE_BYTES), Partner::many(testbed, CLIENTS, PLAIN_ACCOUNT));
+    let body = contents(FILE_BYTES);
+    let partners = Partner::many(testbed, CLIENTS, PLAIN_ACCOUNT);
     let turns = Arc::new(AtomicU64::new(0));
     let download = move |partner: Arc<Partner>, _| {
-        let (name, body) =
-            (path("grown", turns.fetch_add(1, Ordering::Relaxed).wrapping_mul(STRIDE) % count), body.clone());
+        let name = path("grown", turns.fetch_add(1, Ordering::Relaxed).wrapping_mul(STRIDE) % count);
+        let body = body.clone();
         async move {
             ensure!(partner.get(&name).await? == body, "the download of {name} differs from the upload");
             Ok(())

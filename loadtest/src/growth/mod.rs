@@ -39,7 +39,8 @@ async fn start_with(binary: &Path, dir: &Path, files: u64, accounts: u64) -> Res
 }
 
 pub(crate) async fn run(arguments: &GrowthArguments, dir: &Path, collector: &mut Collector) -> Result<()> {
-    let (binary, duration) = (arguments.cluster.binary()?, arguments.run.duration());
+    let binary = arguments.cluster.binary()?;
+    let duration = arguments.run.duration();
     let mut small = start_with(&binary, &dir.join("small"), FEW_FILES, FEW_ACCOUNTS).await?;
     let mut large = start_with(&binary, &dir.join("large"), arguments.files, arguments.accounts).await?;
     let sides = [(&small, FEW_FILES), (&large, arguments.files)];

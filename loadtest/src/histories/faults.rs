@@ -20,8 +20,10 @@ fn draw(seed: u64, number: u64) -> Vec<TimelineAction> {
     kinds[..2].shuffle(&mut random);
     kinds[2..].shuffle(&mut random);
     random.set_stream(number);
-    let (primary, secondary) = (NodeSelector::Role(Role::Primary), NodeSelector::Role(Role::Secondary));
-    let (first, for_s) = (random.random_range(1..=3_u16), f64::from(random.random_range(10..=30_u32)) / 10.0);
+    let primary = NodeSelector::Role(Role::Primary);
+    let secondary = NodeSelector::Role(Role::Secondary);
+    let first = random.random_range(1..=3_u16);
+    let for_s = f64::from(random.random_range(10..=30_u32)) / 10.0;
     let pause = |node| TimelineAction::Pause { node, for_s: for_s + 1.0 };
     match kinds[number as usize % kinds.len()] {
         0 => vec![TimelineAction::Kill { node: primary, for_s }],

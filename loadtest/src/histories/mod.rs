@@ -73,7 +73,8 @@ pub(crate) struct HistoriesArguments {
 impl HistoriesArguments {
     fn repeat(&self, number: u64) -> String {
         let Self { count, seed, first, concurrency, .. } = self;
-        let (command, flag) = ("flotilla-loadtest histories", if self.no_faults { " --no-faults" } else { "" });
+        let command = "flotilla-loadtest histories";
+        let flag = if self.no_faults { " --no-faults" } else { "" };
         format!(
             "Repeat this history: {command} --seed {seed} --first {number} --count 1 --no-faults\n\
              Repeat the whole run: {command} --seed {seed} --first {first} --count {count} --concurrency {concurrency}{flag}\n"
@@ -97,7 +98,8 @@ pub(crate) async fn run(arguments: &HistoriesArguments) -> Result<()> {
     let site =
         RunCluster::start_own(NodeNetwork::Loopback, &arguments.binary.path()?, &folder.path().join("cluster"), NODES)
             .await?;
-    let (faults, started) = (Arc::new(Period::default()), watch::Sender::new(0));
+    let faults = Arc::new(Period::default());
+    let started = watch::Sender::new(0);
     let campaign = Campaign { arguments, faults, started, failures: Cell::new(0), tally: RefCell::default() };
     let mut partners = Vec::new();
     for index in 0..arguments.concurrency.min(arguments.count) {
@@ -109,7 +111,8 @@ pub(crate) async fn run(arguments: &HistoriesArguments) -> Result<()> {
     let begun = Instant::now();
     let playing = try_join_all(partners.iter().map(|partner| campaign.play(partner)));
     let (_, node_failures) = tokio::try_join!(playing, campaign.disturb(&site))?;
-    let (tally, failures) = (campaign.tally.take(), campaign.failures.get());
+    let tally = campaign.tally.take();
+    let failures = campaign.failures.get();
     terminal::print(&format!("{tally}, {node_failures} node failures in {:.0?}\n", begun.elapsed()))?;
     if failures > 0 {
         print_logs(&site)?;
@@ -131,7 +134,8 @@ fn print_logs(site: &RunCluster) -> Result<()> {
 impl Campaign<'_> {
     /// The number of the next history, if the run continues.
     fn next(&self) -> Option<u64> {
-        let (started, count) = (*self.started.borrow(), self.arguments.count);
+        let started = *self.started.borrow();
+        let count = self.arguments.count;
         let continues = started < count && self.failures.get() < self.arguments.failures_max;
         self.started.send_replace(if continues { started + 1 } else { count });
         continues.then_some(self.arguments.first + started)
@@ -183,7 +187,8 @@ impl Campaign<'_> {
     /// until `concurrency` more histories have started.
     async fn disturb(&self, site: &RunCluster) -> Result<u64> {
         let HistoriesArguments { count, seed, concurrency, no_faults, .. } = *self.arguments;
-        let (mut started, mut caused) = (self.started.subscribe(), 0);
+        let mut started = self.started.subscribe();
+        let mut caused = 0;
         loop {
             let due = (*started.borrow()).max(concurrency / 2) + concurrency;
             if no_faults || *started.wait_for(|started| *started >= due.min(count)).await? >= count {

@@ -65,7 +65,8 @@ pub(crate) struct FilePartner {
 
 impl FilePartner {
     pub(crate) fn new(target: Arc<Target>, account: String, faults: Arc<Period>) -> Self {
-        let (idle, silent_nodes) = (Mutex::default(), Mutex::default());
+        let idle = Mutex::default();
+        let silent_nodes = Mutex::default();
         Self { target, account, faults, tight_quota: Period::default(), idle, silent_nodes }
     }
 
@@ -75,7 +76,8 @@ impl FilePartner {
 
     /// The chosen node, or the next one if it recently failed to respond.
     pub(super) fn way(&self, choice: Choice) -> AccessPath {
-        let (nodes, silent) = (self.nodes(), self.silent_nodes.lock());
+        let nodes = self.nodes();
+        let silent = self.silent_nodes.lock();
         let in_turn = || nodes.iter().copied().cycle().skip(choice.node).take(nodes.len());
         let answers = |node: &u16| silent.get(node).is_none_or(|at| at.elapsed() > AVOIDED_FOR);
         AccessPath { protocol: choice.protocol, node: in_turn().find(answers).or(in_turn().next()).unwrap_or(1) }
@@ -88,7 +90,8 @@ impl FilePartner {
         patience: Duration,
         request: impl Future<Output = ClientResult<T>>,
     ) -> ClientResult<T> {
-        let (begun, mut request) = (Instant::now(), std::pin::pin!(request));
+        let begun = Instant::now();
+        let mut request = std::pin::pin!(request);
         let answer = loop {
             match tokio::time::timeout(patience, &mut request).await {
                 Ok(answer) => break answer,

@@ -75,7 +75,8 @@ impl Tally {
     pub(crate) fn check_minima(&self) -> Result<()> {
         let histories = self.of(TallyKind::Histories);
         for (what, percent) in MINIMA {
-            let (count, least) = (self.of(what), histories * percent / 100);
+            let count = self.of(what);
+            let least = histories * percent / 100;
             let is_enough = histories < JUDGED_FROM || count >= least;
             ensure!(is_enough, "{count} {} succeeded in {histories} histories; {least} are required", what.words());
         }

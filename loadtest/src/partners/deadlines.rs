@@ -18,11 +18,13 @@ const PATIENCE: Duration = Duration::from_secs(300);
 const PAGE_ROWS: usize = 1000;
 
 async fn set_all(testbed: &Testbed, accounts: u64, cron: String) -> Result<()> {
-    let (folder, names, time_zone) = (Some("in".to_owned()), vec!["*.csv".to_owned()], Some("UTC".to_owned()));
+    let folder = Some("in".to_owned());
+    let names = vec!["*.csv".to_owned()];
+    let time_zone = Some("UTC".to_owned());
     let settings = ExpectationSettings { folder, names, time_zone, cron: Some(cron), ..ExpectationSettings::default() };
     share_out("expectations", accounts, testbed.administrators(), move |client, number| {
-        let (owner, settings) =
-            (ExpectationOwnerQuery { account: Some(account(number)), group: None }, settings.clone());
+        let owner = ExpectationOwnerQuery { account: Some(account(number)), group: None };
+        let settings = settings.clone();
         async move {
             client.put_expectation(&owner, EXPECTATION, &settings, None).await?;
             Ok(())
@@ -38,7 +40,8 @@ async fn wait_for_all(
     what: &str,
     is_ready: impl Fn(u64, &DeadlineView) -> bool,
 ) -> Result<Vec<DeadlineView>> {
-    let (client, mut rows) = (testbed.administrator(0)?, Vec::new());
+    let client = testbed.administrator(0)?;
+    let mut rows = Vec::new();
     while (rows.len() as u64) < accounts {
         let first = rows.len() as u64;
         let query = DeadlinesQuery { cursor: Some(first), limit: Some(PAGE_ROWS), ..DeadlinesQuery::default() };
@@ -86,7 +89,8 @@ pub(super) async fn check_judged(
     set_all(testbed, arguments.accounts, cron.to_owned()).await?;
     let rows =
         wait_for_all(testbed, arguments.accounts, "each deadline is judged", |_, row| !row.results.is_empty()).await?;
-    let (uploaders, mut met) = (arguments.uploader_numbers(), 0_u64);
+    let uploaders = arguments.uploader_numbers();
+    let mut met = 0_u64;
     for (row, number) in rows.iter().zip(0_u64..) {
         let first = row.results.last().map_or("", |result| result.state.as_str());
         let expected = if uploaders.binary_search(&number).is_ok() { "met" } else { "missing" };

@@ -77,7 +77,8 @@ pub(crate) async fn run(arguments: &PartnersArguments, dir: &Path, collector: &m
         let port = arguments.base_port.map_or_else(|| free_base_port(3), |port| Ok(port + offset))?;
         Testbed::start_on(NodeNetwork::Loopback, &binary, &dir.join(name), port).await
     };
-    let (mut baseline, mut shared) = (start("baseline", 0).await?, start("shared", 100).await?);
+    let mut baseline = start("baseline", 0).await?;
+    let mut shared = start("shared", 100).await?;
     progress("setting up the accounts");
     setup::with_own_routes(&baseline, arguments).await?;
     configuration::apply_and_export(&shared, arguments.accounts, dir, collector).await?;

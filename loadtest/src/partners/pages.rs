@@ -103,7 +103,8 @@ impl ConsoleSession {
     pub(super) async fn open(testbed: &Testbed, runs: u64) -> Result<Self> {
         let add = ["admin", "add", ADMINISTRATOR, "--role", "administrator", "--password-stdin"];
         testbed.cluster.command_with_input(0, &add, &format!("{PASSWORD}\n")).await?;
-        let (client, url) = (testbed.client()?, testbed.node(0).admin_url());
+        let client = testbed.client()?;
+        let url = testbed.node(0).admin_url();
         let login = json!({ "name": ADMINISTRATOR, "password": PASSWORD });
         let answer = wait_until("the administrator is logged in", PATIENCE, async || {
             Ok(Some(client.post(format!("{url}{BASE_PATH}/sessions")).json(&login).send().await?.error_for_status()?))
@@ -135,7 +136,8 @@ impl ConsoleSession {
         };
         let begun = Instant::now();
         let answer = request.header("cookie", &self.cookie).timeout(PATIENCE).send().await?;
-        let (status, text) = (answer.status(), answer.text().await?);
+        let status = answer.status();
+        let text = answer.text().await?;
         let took_ms = begun.elapsed().as_secs_f64() * 1000.0;
         ensure!(
             status.is_success() && text.contains(&page.shows),

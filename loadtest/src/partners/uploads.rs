@@ -52,20 +52,28 @@ impl<'a> Uploaders<'a> {
 
     /// Ends when the route of each file has ended.
     async fn run(&self, run: u64) -> Result<UploadCost> {
-        let (queue, numbers, first_file) = (Queue::of(self.testbed)?, Arc::clone(&self.numbers), run * self.files);
-        let (before, uploaders) = (queue.statistics().await?.completed_total, numbers.len() as u64);
-        let (count, clients) = (uploaders * self.files, self.clients.iter().cloned().map(Ok));
-        let (meter, begun) = (Meter::start(self.testbed.process_ids())?, Instant::now());
+        let queue = Queue::of(self.testbed)?;
+        let numbers = Arc::clone(&self.numbers);
+        let first_file = run * self.files;
+        let before = queue.statistics().await?.completed_total;
+        let uploaders = numbers.len() as u64;
+        let count = uploaders * self.files;
+        let clients = self.clients.iter().cloned().map(Ok);
+        let meter = Meter::start(self.testbed.process_ids())?;
+        let begun = Instant::now();
         share_out("uploads", count, clients, move |nodes: Arc<Vec<Partner>>, upload| {
-            let (position, file) = ((upload % uploaders) as usize, first_file + upload / uploaders);
+            let position = (upload % uploaders) as usize;
+            let file = first_file + upload / uploaders;
             // An account always uses the same node, which has its password in the cache.
-            let (number, node) = (numbers[position], &nodes[position % nodes.len()]);
+            let number = numbers[position];
+            let node = &nodes[position % nodes.len()];
             let partner = node.with_account(account(number));
             async move { partner.put(&format!("in/{file}.csv"), contents(number, file)).await }
         })
         .await?;
         queue.wait_completed(before + count, DRAIN_DEADLINE).await?;
-        let (elapsed_us, usage) = (begun.elapsed().as_secs_f64() * 1e6 / count as f64, meter.stop()?);
+        let elapsed_us = begun.elapsed().as_secs_f64() * 1e6 / count as f64;
+        let usage = meter.stop()?;
         Ok(UploadCost { elapsed_us, processor_us: usage.nodes_us_each(count), others_percent: usage.others_percent })
     }
 

@@ -88,7 +88,8 @@ mod tests {
     use super::*;
 
     fn decode(pieces: &[&[u8]]) -> Result<(Vec<u8>, bool)> {
-        let (mut decoder, mut body) = (ChunkedDecoder::default(), Vec::new());
+        let mut decoder = ChunkedDecoder::default();
+        let mut body = Vec::new();
         for mut bytes in pieces.iter().copied() {
             while let Some(data) = decoder.next(&mut bytes)? {
                 body.extend_from_slice(data);

@@ -43,7 +43,9 @@ pub(crate) async fn closed_loop(
     until: StopCondition,
 ) -> Result<Published> {
     let begun = Instant::now();
-    let (mut now, mut issued, mut flight) = (begun, 0, InFlightEvents::new(0));
+    let mut now = begun;
+    let mut issued = 0;
+    let mut flight = InFlightEvents::new(0);
     loop {
         let wanted = match until {
             StopCondition::Elapsed(duration) if now - begun < duration => u64::MAX,
@@ -71,7 +73,8 @@ pub(crate) async fn paced(
     count: u64,
 ) -> Result<Published> {
     let begun = Instant::now();
-    let (mut issued, mut flight) = (0, InFlightEvents::new(PACED_LEAD_IN));
+    let mut issued = 0;
+    let mut flight = InFlightEvents::new(PACED_LEAD_IN);
     let mut clock = tokio::time::interval(period);
     // Catch up immediately after a late tick, to maintain the rate.
     clock.set_missed_tick_behavior(MissedTickBehavior::Burst);

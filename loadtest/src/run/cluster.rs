@@ -137,7 +137,8 @@ impl RunCluster {
         for (number, node) in (1..).zip(&nodes) {
             target.open(number, node.transfer_url.clone(), None, administrator(&node.admin_url)?)?;
         }
-        let (target, processes) = (Arc::new(target), Processes::default());
+        let target = Arc::new(target);
+        let processes = Processes::default();
         Ok(Self { target, cluster: None, binary: None, previous: None, processes, former: Vec::new(), _folder: None })
     }
 

@@ -34,7 +34,9 @@ pub(crate) async fn generate(
             recorder.record(due.at, begun.elapsed(), &End::NotBegun, 0);
             continue;
         }
-        let (client, recorder, slots) = (Arc::clone(&client), Arc::clone(&recorder), Arc::clone(&slots));
+        let client = Arc::clone(&client);
+        let recorder = Arc::clone(&recorder);
+        let slots = Arc::clone(&slots);
         operations.spawn(async move {
             // The semaphore is never closed.
             let Ok(_slot) = slots.acquire_owned().await else { return };

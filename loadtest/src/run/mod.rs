@@ -208,7 +208,8 @@ async fn drive(site: &RunCluster, scenario: &Scenario, loads: &[RunningLoad]) ->
     let mut generators = JoinSet::new();
     for (index, load) in loads.iter().enumerate() {
         let arrivals = Arrivals::new(&load.client.load, scenario.longest_s(), scenario.seed.wrapping_add(index as u64));
-        let (client, recorder) = (Arc::clone(&load.client), Arc::clone(&load.recorder));
+        let client = Arc::clone(&load.client);
+        let recorder = Arc::clone(&load.recorder);
         generators.spawn(generator::generate(arrivals, client, recorder, begun, issue.clone()));
     }
     let clients = loads.iter().map(|load| Arc::clone(&load.client)).collect();

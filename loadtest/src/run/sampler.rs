@@ -95,7 +95,9 @@ impl Reading {
     fn since(&self, before: Option<&Self>, at_s: f64) -> Sample {
         let (state, resident_mib) = state_and_memory(self.process).unwrap_or_default();
         let count = |folder| std::fs::read_dir(format!("/proc/{}/{folder}", self.process)).map_or(0, Iterator::count);
-        let (is_up, threads, open_files) = (!matches!(state, 'T' | 'Z'), count("task") as u32, count("fd") as u32);
+        let is_up = !matches!(state, 'T' | 'Z');
+        let threads = count("task") as u32;
+        let open_files = count("fd") as u32;
         let mut sample = Sample { at_s, is_up, resident_mib, threads, open_files, ..Sample::default() };
         if let Some(before) = before.filter(|before| before.process == self.process) {
             let elapsed_s = (self.at - before.at).as_secs_f64().max(1e-3);

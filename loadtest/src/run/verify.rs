@@ -111,7 +111,8 @@ pub(crate) async fn transfers_of(client: &Client, account: &str) -> Result<Vec<T
 
 /// Checks that a search finds exactly one processed transfer for every acknowledged upload.
 pub(crate) async fn records(load: &LoadClient) -> Result<String> {
-    let (nodes, mut found) = (load.target.entrances(), HashMap::<String, u32>::new());
+    let nodes = load.target.entrances();
+    let mut found = HashMap::<String, u32>::new();
     for (number, node) in (0..u64::from(load.load.accounts)).zip(nodes.iter().cycle()) {
         for row in transfers_of(&node.administrator, &load.account(number)).await? {
             let url = format!("/files/{}", row.path.trim_start_matches('/'));
@@ -169,7 +170,8 @@ pub(crate) fn event_ids(load: &LoadClient) -> Option<Check> {
 
 /// Checks that as many events completed as were acknowledged, and that none ended in another way.
 pub(crate) fn completed(loads: &[Arc<LoadClient>], before: &EventStatistics, after: &EventStatistics) -> Check {
-    let (mut least, mut doubtful) = (0, 0);
+    let mut least = 0;
+    let mut doubtful = 0;
     for load in loads {
         let ledger = load.ledger.lock();
         let acknowledged = match load.load.kind {
@@ -203,7 +205,8 @@ pub(crate) async fn digests(target: &Target) -> Check {
         match answer {
             // A node that returns no digest fails the check: its state is unknown, and it may be dead or stuck far behind.
             Ok(verification) if verification.nodes.iter().all(|node| node.is_equal) => {
-                let (nodes, index) = (verification.nodes.len(), verification.index);
+                let nodes = verification.nodes.len();
+                let index = verification.index;
                 detail = format!("{nodes} nodes agree at log index {index}");
                 return Check { name: "all nodes have the same state".to_owned(), passed: true, detail };
             }
@@ -223,7 +226,8 @@ pub(crate) async fn digests(target: &Target) -> Check {
 
 /// Checks the limits that the scenario sets.
 pub(crate) fn expectations(load: &LoadClient, recorder: &Recorder) -> Vec<Check> {
-    let (expect, record) = (load.load.expect, recorder.finish("", ""));
+    let expect = load.load.expect;
+    let record = recorder.finish("", "");
     let acknowledged = record.totals.acknowledged;
     let mut checks = vec![Check {
         name: format!("{}: at least one operation succeeded", load.load.name),

@@ -63,7 +63,8 @@ impl Size {
             Self::Fixed(size) => size.0,
             Self::LogNormal(LogNormal { median, sigma, max }) => {
                 // Box and Muller (1958): one normally distributed value from two uniform ones.
-                let (one, two): (f64, f64) = (random.random(), random.random());
+                let one: f64 = random.random();
+                let two: f64 = random.random();
                 let normal = (-2.0 * (1.0 - one).ln()).sqrt() * (std::f64::consts::TAU * two).cos();
                 ((median.0 as f64 * (sigma * normal).exp()) as u64).clamp(1, max.0)
             }

@@ -25,7 +25,8 @@ impl Requests {
     /// Consumes the next bytes, and returns how many requests they complete.
     pub(super) fn feed(&mut self, bytes: &[u8]) -> Result<u64> {
         self.push(bytes);
-        let (mut from, mut count) = (0, 0);
+        let mut from = 0;
+        let mut count = 0;
         while let Some(length) = request_length(&self.buffer[from..])? {
             from += length;
             count += 1;
@@ -49,7 +50,8 @@ fn request_length(bytes: &[u8]) -> Result<Option<usize>> {
     for line in bytes[..head].split(|byte| *byte == b'\n') {
         let line = line.trim_ascii();
         let Some(colon) = line.iter().position(|byte| *byte == b':') else { continue };
-        let (name, value) = (&line[..colon], line[colon + 1..].trim_ascii());
+        let name = &line[..colon];
+        let value = line[colon + 1..].trim_ascii();
         if name.eq_ignore_ascii_case(b"content-length") {
             body = std::str::from_utf8(value)?.parse()?;
         } else if name.eq_ignore_ascii_case(b"transfer-encoding") {

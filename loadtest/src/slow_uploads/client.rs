@@ -83,10 +83,11 @@ impl Entrance {
     /// `slow` is the number of a slow upload.
     pub(super) async fn begin(&self, slow: Option<u32>, name: &str, length: usize) -> Result<RunningUpload> {
         let index = slow.map_or(0, |number| 1 + number / UPLOADS_PER_ACCOUNT);
-        let (account, from) =
-            (account_name(index), client_address(slow.map_or(0, |number| 1 + number / UPLOADS_PER_ADDRESS)));
+        let account = account_name(index);
+        let from = client_address(slow.map_or(0, |number| 1 + number / UPLOADS_PER_ADDRESS));
         let login = format!("Authorization: Basic {}\r\n", STANDARD.encode(format!("{account}:{PASSWORD}")));
-        let (mut start, mut end) = (String::new(), String::new());
+        let mut start = String::new();
+        let mut end = String::new();
         let (head, headers) = match self.way {
             UploadWay::Sftp | UploadWay::Ftps => return self.begin_in_session(&account, name).await.map_err(failed),
             UploadWay::Https => (format!("PUT /files/{name}"), login),

@@ -50,8 +50,8 @@ impl HttpRequest {
 
     /// Fails unless the status is below 400.
     pub(super) async fn answer(&mut self) -> Result<HttpAnswer> {
-        let (mut stream, mut answer) =
-            (BufReader::new(&mut self.0), HttpAnswer { head: String::new(), body: String::new() });
+        let mut stream = BufReader::new(&mut self.0);
+        let mut answer = HttpAnswer { head: String::new(), body: String::new() };
         while !answer.head.ends_with("\r\n\r\n") {
             ensure!(stream.read_line(&mut answer.head).await? > 0, "the connection was closed without a response");
         }

@@ -120,7 +120,8 @@ async fn measure(
     processes: &[(String, u32)],
     collector: &mut Collector,
 ) -> Result<()> {
-    let (way, file) = (entrance.way.name(), whole_file(arguments));
+    let way = entrance.way.name();
+    let file = whole_file(arguments);
     // A burst fits into the socket's buffers, so thousands of requests would overtake their accounts' first checks of the password.
     if matches!(entrance.way, UploadWay::Https | UploadWay::Resumable) {
         for number in (0..arguments.uploads).step_by(UPLOADS_PER_ACCOUNT as usize) {
@@ -178,7 +179,8 @@ struct Turns {
 }
 
 async fn upload_slowly(entrance: Arc<Entrance>, number: u32, mut file: Bytes, turns: Arc<Turns>) -> Result<()> {
-    let (turn, name) = (turns.starting.acquire().await?, format!("{}-slow-{number}", entrance.way.name()));
+    let turn = turns.starting.acquire().await?;
+    let name = format!("{}-slow-{number}", entrance.way.name());
     let mut upload = entrance.begin(Some(number), &name, file.len()).await.context(name.clone())?;
     upload.send(file.split_to(file.len() - REST_BYTES)).await.context(name.clone())?;
     drop(turn);
@@ -209,7 +211,8 @@ async fn upload_quickly(entrance: &Entrance, slow: Option<u32>, name: &str) -> R
 async fn time_quick_uploads(entrance: &Entrance, phase: &str) -> Result<Vec<f64>> {
     let mut times = Vec::new();
     for turn in 0..=QUICK_UPLOADS {
-        let (begun, name) = (Instant::now(), format!("{}-quick-{phase}-{turn}", entrance.way.name()));
+        let begun = Instant::now();
+        let name = format!("{}-quick-{phase}-{turn}", entrance.way.name());
         upload_quickly(entrance, None, &name).await?;
         times.push(begun.elapsed().as_secs_f64() * 1000.0);
     }
@@ -219,7 +222,8 @@ async fn time_quick_uploads(entrance: &Entrance, phase: &str) -> Result<Vec<f64>
 
 async fn count_whole_files(testbed: &Testbed, file: &[u8]) -> Result<usize> {
     let sha256 = Sha256(ring::digest::digest(&ring::digest::SHA256, file).as_ref().try_into()?).to_string();
-    let (client, mut count) = (testbed.administrator(0)?, 0);
+    let client = testbed.administrator(0)?;
+    let mut count = 0;
     let mut query = FileQuery { limit: Some(1000), ..FileQuery::default() };
     loop {
         let page = client.files(&query).await?;

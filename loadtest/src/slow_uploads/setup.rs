@@ -27,7 +27,8 @@ async fn administer(testbed: &Testbed, line: &str) -> Result<Value> {
 
 /// Creates the accounts, and returns the ports of the first node.
 pub(super) async fn entrance(testbed: &Testbed, uploads: u32) -> Result<Entrance> {
-    let (node, accounts) = (testbed.node(0), 1 + uploads.div_ceil(UPLOADS_PER_ACCOUNT));
+    let node = testbed.node(0);
+    let accounts = 1 + uploads.div_ceil(UPLOADS_PER_ACCOUNT);
     testbed.add_accounts(accounts.into(), |index| Ok((account_name(index as u32), Default::default()))).await?;
     let authorities: Vec<_> = testbed.cluster.nodes.iter().map(LocalNode::authority_file).collect();
     let [https, sftp, ftps] =
@@ -39,7 +40,8 @@ pub(super) async fn entrance(testbed: &Testbed, uploads: u32) -> Result<Entrance
 /// Starts an Edge and makes it the entrance. It spreads the uploads over the nodes.
 pub(super) async fn start_edge(testbed: &Testbed, binary: &Path, entrance: &mut Entrance) -> Result<Daemon> {
     // The upper half of the cluster's hundred ports is free.
-    let (dir, first) = (testbed.cluster.dir.join("edge"), testbed.cluster.layout.base_port + 50);
+    let dir = testbed.cluster.dir.join("edge");
+    let first = testbed.cluster.layout.base_port + 50;
     let edge = |words: &[&str]| {
         let mut command = Command::new(binary);
         command.args(["--json", "edge"]).args(words).arg("--dir").arg(&dir);
@@ -50,7 +52,8 @@ pub(super) async fn start_edge(testbed: &Testbed, binary: &Path, entrance: &mut 
         serde_json::from_slice(&made.stdout).with_context(|| String::from_utf8_lossy(&made.stderr).into_owned())?;
     let daemon = Daemon::start(edge(&["run"]), first, &dir.with_extension("log")).await?;
     let [https, sftp, ftps] = [1, 2, 3].map(|step| first + step);
-    let (code, passive) = (made["code"].as_str().context("no code")?, format!("{}-{}", first + 4, first + 49));
+    let code = made["code"].as_str().context("no code")?;
+    let passive = format!("{}-{}", first + 4, first + 49);
     let ports = format!("--port={https}=https --port={sftp}=sftp --port={ftps}=ftps --passive-ports={passive}");
     // All clients of SFTP and FTPS have the same address here.
     administer(testbed, &format!("edge add edge 127.0.0.1:{first} {code} {ports} --connections-per-address=20000"))
@@ -78,7 +81,8 @@ pub(super) async fn prepare(
     if way != UploadWay::Request {
         return Ok((entrance, None));
     }
-    let (smtp, scanner) = (SmtpServer::start().await?, TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?);
+    let smtp = SmtpServer::start().await?;
+    let scanner = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     for line in [
         &format!("integration set mail relay --server {} from=ft@example.org without_tls", smtp.plain_url),
         &format!("integration set scanner av --server clamd://{}", scanner.local_addr()?),
@@ -116,7 +120,8 @@ async fn enter_request(entrance: &Entrance, smtp: &SmtpServer, index: u32) -> Re
         request.send(body.as_bytes()).await?;
         request.answer().await
     };
-    let (form, secret) = ("Content-Type: application/x-www-form-urlencoded\r\n", mailed(smtp, 2 * index, 40).await?);
+    let form = "Content-Type: application/x-www-form-urlencoded\r\n";
+    let secret = mailed(smtp, 2 * index, 40).await?;
     ask("POST /guest/", form, &format!("secret={secret}")).await?;
     let code = mailed(smtp, 2 * index + 1, 8).await?;
     let entered = ask("POST /guest/", form, &format!("secret={secret}&code={code}")).await?;

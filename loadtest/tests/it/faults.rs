@@ -14,7 +14,8 @@ fn chaos_rounds_with_cable_faults_pass() {
     let mut command = Command::new(program);
     command.args(["chaos", "--rounds", "2", "--seed", "1", "--only", "kill,cut", "--rate", "0.4", "--untimed"]);
     let output = command.arg("--report").arg(folder.path().join("report")).output().unwrap();
-    let (shown, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let shown = String::from_utf8_lossy(&output.stdout);
+    let errors = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{shown}\n{errors}");
     assert!(shown.contains("2 rounds") && shown.contains("every promise was kept"), "{shown}");
     assert!(shown.contains(" appends") && shown.contains(" broken connections"), "{shown}");
@@ -26,7 +27,8 @@ fn a_drill_with_each_cable_fault_loses_nothing() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_flotilla-loadtest"));
     command.args(["drill", "--rounds", "4", "--rate", "1", "--goal-ms", "30000", "--json"]);
     let output = command.arg("--report").arg(folder.path()).output().unwrap();
-    let (shown, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let shown = String::from_utf8_lossy(&output.stdout);
+    let errors = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{shown}\n{errors}");
     let drill: serde_json::Value = serde_json::from_str(&shown).unwrap();
     assert!(drill["passed"] == true, "{shown}");

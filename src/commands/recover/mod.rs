@@ -63,7 +63,8 @@ pub(super) async fn run(arguments: &RecoverArguments, format: Format) -> Result<
     if !arguments.yes {
         confirm("The nodes of the original cluster must never run again. Create a new cluster from this state?")?;
     }
-    let (meter, total_bytes) = (Arc::new(Meter::default()), AtomicU64::new(plan.findings.contents.bytes));
+    let meter = Arc::new(Meter::default());
+    let total_bytes = AtomicU64::new(plan.findings.contents.bytes);
     let announced = plan.findings.missing.len();
     let work = tokio::spawn(plan.carry_out(Arc::clone(&meter)));
     let (made, findings) = metered("copied", &meter, &total_bytes, work).await?.map_err(refused)?;

@@ -43,7 +43,8 @@ pub(super) fn of(findings: &Findings) -> String {
 
 /// The summary after a recovery. `announced` is the number of files that were listed as missing beforehand.
 pub(super) fn outcome(findings: &Findings, announced: usize, dir: &Path) -> String {
-    let (missing, file) = (findings.missing.len(), dir.join("recovery.json"));
+    let missing = findings.missing.len();
+    let file = dir.join("recovery.json");
     let mut text = format!("Files without contents: {missing}. The complete report is in {}.", file.display());
     if missing > announced {
         text += &format!(

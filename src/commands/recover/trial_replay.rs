@@ -22,7 +22,8 @@ const REPORT_EVERY: Duration = Duration::from_secs(10);
 pub(super) async fn perform(arguments: &RecoverArguments) -> Result<()> {
     // The parent reports the panic when it applies the same entry.
     std::panic::set_hook(Box::new(|_| {}));
-    let (survivor, stop_before) = (arguments.survivor.clone(), arguments.stop_before);
+    let survivor = arguments.survivor.clone();
+    let stop_before = arguments.stop_before;
     // A runtime thread has the same stack size as the thread on which a node applies entries.
     let work = move || rehearse_replay(&survivor, stop_before, &mut |index| drop(writeln!(io::stdout(), "{index}")));
     Ok(tokio::task::spawn_blocking(work).await?)

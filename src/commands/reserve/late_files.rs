@@ -108,7 +108,9 @@ fn restored_in_words(restored: &RestoredLateFiles) -> String {
     let is_plain =
         |item: &RestoredItem| matches!(item.result, RestoreResult::Restored | RestoreResult::AlreadyRestored);
     let row = |item: &RestoredItem| {
-        let (account, path, result) = (item.account.clone(), item.path.clone(), item.result.name().to_owned());
+        let account = item.account.clone();
+        let path = item.path.clone();
+        let result = item.result.name().to_owned();
         let detail = if is_plain(item) { item.detail.as_str() } else { "see below" }.to_owned();
         [account, path, or_dash(item.transfer), result, detail, deliveries_in_words(&item.deliveries)]
     };
@@ -186,7 +188,9 @@ fn row(item: &LateFile) -> [String; 8] {
         (None, None) if item.is_quarantined => "in the quarantine".to_owned(),
         (None, None) => if item.has_contents { "stored" } else { "deleted at the old site" }.to_owned(),
     };
-    let (account, path, arrived) = (item.account.clone(), item.path.clone(), item.arrived_at.clone());
+    let account = item.account.clone();
+    let path = item.path.clone();
+    let arrived = item.arrived_at.clone();
     let place = if item.is_in_account { "in the account" } else { "left the account" };
     let at_old_site =
         format!("{}, {place}", or_dash(if item.has_temporary_name { Some("Waits for its name") } else { item.state }));

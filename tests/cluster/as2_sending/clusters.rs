@@ -17,7 +17,8 @@ const MIB: usize = 1 << 20;
 
 /// Alice's cluster and Bob's, which accepts any protection.
 async fn two_clusters(sending: Value) -> Result<(Scene, Scene)> {
-    let (alice, bob) = (Scene::start(1).await?, Scene::start(1).await?);
+    let alice = Scene::start(1).await?;
+    let bob = Scene::start(1).await?;
     play_alice(&alice, &as2_url(&bob, 0), &bob, sending).await?;
     let receiving = json!({"accept_unsigned": true, "accept_unencrypted": true, "receipt_urls": [as2_url(&alice, 0)]});
     play_bob(&bob, &alice, receiving).await?;
@@ -27,7 +28,8 @@ async fn two_clusters(sending: Value) -> Result<(Scene, Scene)> {
 #[tokio::test(flavor = "multi_thread")]
 async fn routes_and_schedules_send_to_another_cluster() -> Result<()> {
     let (alice, bob) = two_clusters(json!({})).await?;
-    let (urls, file) = ([as2_url(&bob, 0)], b"ISA*00*\n\xff".repeat(30_000));
+    let urls = [as2_url(&bob, 0)];
+    let file = b"ISA*00*\n\xff".repeat(30_000);
     let asynchronous =
         json!({"receipt": "async", "our_receipt_url": as2_url(&alice, 0), "compression": "before-signing"});
     let modern = json!({"cipher": "aes-128-gcm", "key_transport": "oaep-sha-256", "signature_scheme": "pss",
@@ -147,15 +149,19 @@ async fn stored_by(scene: &Scene, node: usize, message: &Document) -> Result<Doc
 /// The cluster sends to itself. The test relays each request, and withholds the receipt of a message that is already committed.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_file_arrives_once_if_the_receiver_or_the_sender_dies_before_the_receipt() -> Result<()> {
-    let (mut scene, relay) = (Scene::start(3).await?, ScriptedPartner::start().await?);
+    let mut scene = Scene::start(3).await?;
+    let relay = ScriptedPartner::start().await?;
     play_alice(&scene, &relay.url, &scene, json!({})).await?;
     play_bob(&scene, &scene, json!({})).await?;
     for (files, victim) in [(1, "receiver"), (2, "sender")] {
-        let (name, file) = (format!("{victim}.edi"), victim.as_bytes().repeat(10_000));
+        let name = format!("{victim}.edi");
+        let file = victim.as_bytes().repeat(10_000);
         let transfer = scene.upload(0, SENDER, &name, file.clone()).await?;
         let posted = relay.request().await?;
-        let (first, sender) = (posted.message.clone(), sending_node(&scene, transfer).await?);
-        let (receiver, third) = ((sender + 1) % 3, (sender + 2) % 3);
+        let first = posted.message.clone();
+        let sender = sending_node(&scene, transfer).await?;
+        let receiver = (sender + 1) % 3;
+        let third = (sender + 2) % 3;
         let withheld = stored_by(&scene, receiver, &first).await?;
         let lost = if victim == "sender" { sender } else { receiver };
         scene.cluster.nodes[lost].kill()?;

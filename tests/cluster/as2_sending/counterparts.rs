@@ -32,7 +32,8 @@ struct Exchange {
 
 impl Exchange {
     async fn start() -> Result<Self> {
-        let (scene, endpoint) = (Scene::start(1).await?, ScriptedPartner::start().await?);
+        let scene = Scene::start(1).await?;
+        let endpoint = ScriptedPartner::start().await?;
         play_alice(&scene, &endpoint.url, &scene, json!({})).await?;
         play_bob(&scene, &scene, json!({})).await?;
         let exchange = Self { scene, endpoint, folder: tempfile::tempdir()? };
@@ -99,7 +100,8 @@ impl Exchange {
 
     /// Like [`Self::deliver`], for S/MIME without the headers of AS2. The receipt must report the counterpart's checksum.
     async fn deliver_smime(&self, number: usize, mic: &str) -> Result<Document> {
-        let (smime, id) = (self.document(&format!("{number}.message"))?, format!("<{number}@counterpart>"));
+        let smime = self.document(&format!("{number}.message"))?;
+        let id = format!("<{number}@counterpart>");
         let options = "signed-receipt-protocol=optional, pkcs7-signature; signed-receipt-micalg=optional, sha-256";
         let added = [
             ("AS2-From", ALICE),
@@ -200,7 +202,8 @@ async fn openssl_sends_and_receives() -> Result<()> {
     exchange.openssl("cms -decrypt -binary -inform DER -in body -recip bob.crt -inkey bob.key -out signed").await?;
     exchange.openssl("cms -verify -binary -crlfeol -in signed -CAfile alice.crt -no_check_time -out entity").await?;
     assert_eq!(exchange.document("entity")?.body, FILE);
-    let (id, mic) = (posted.message_id(), exchange.openssl_mic("entity").await?);
+    let id = posted.message_id();
+    let mic = exchange.openssl_mic("entity").await?;
     let report = format!(
         "Content-Type: multipart/report; report-type=disposition-notification; boundary=part\r\n\r\n\
          --part\r\nContent-Type: text/plain\r\n\r\nReceived.\r\n\

@@ -15,7 +15,8 @@ use crate::common::{DEADLINE, Scene};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn with_ask_before_repeating_only_an_operator_repeats_a_message_in_doubt() -> Result<()> {
-    let (mut scene, bob) = (Scene::start(1).await?, ScriptedPartner::start().await?);
+    let mut scene = Scene::start(1).await?;
+    let bob = ScriptedPartner::start().await?;
     play_alice(&scene, &bob.url, &scene, json!({"ask_before_repeating": true})).await?;
     let transfer = scene.upload(0, SENDER, "order.edi", FILE.to_vec()).await?;
 
@@ -46,7 +47,8 @@ async fn with_ask_before_repeating_only_an_operator_repeats_a_message_in_doubt()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn interim_responses_are_progress_until_the_receipt_timeout() -> Result<()> {
-    let (scene, bob) = (Scene::start(1).await?, ScriptedPartner::start().await?);
+    let scene = Scene::start(1).await?;
+    let bob = ScriptedPartner::start().await?;
     play_alice(&scene, &bob.url, &scene, json!({"timeout": "3s"})).await?;
     let transfer = scene.upload(0, SENDER, "slow.edi", FILE.to_vec()).await?;
     let mut posted = bob.request().await?;
@@ -70,7 +72,8 @@ async fn interim_responses_are_progress_until_the_receipt_timeout() -> Result<()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_endless_response_and_a_partner_that_stops_reading_end_the_attempt() -> Result<()> {
-    let (scene, bob) = (Scene::start(1).await?, ScriptedPartner::start().await?);
+    let scene = Scene::start(1).await?;
+    let bob = ScriptedPartner::start().await?;
     play_alice(&scene, &bob.url, &scene, json!({"ask_before_repeating": true})).await?;
     let transfer = scene.upload(0, SENDER, "order.edi", FILE.to_vec()).await?;
     timeout(DEADLINE, bob.request().await?.flood()).await.context("the node reads without a limit")?;

@@ -40,7 +40,8 @@ impl ScriptedPartner {
 
     async fn read(&self) -> Result<Posted> {
         let mut stream = BufReader::new(self.listener.accept().await?.0);
-        let (mut first_line, mut head) = (String::new(), String::new());
+        let mut first_line = String::new();
+        let mut head = String::new();
         stream.read_line(&mut first_line).await?;
         ensure!(first_line == "POST /as2 HTTP/1.1\r\n", "{first_line:?}");
         while !head.ends_with("\r\n\r\n") {

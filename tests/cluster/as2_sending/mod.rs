@@ -96,8 +96,10 @@ async fn post_to(scene: &Scene, node: usize, document: &Document) -> Result<(Sta
 
 /// A receipt for the message, signed with the key of `signer`.
 fn receipt_for(message: &Document, result: Result<&Mic, Problem>, signer: Option<&str>) -> Result<Document> {
-    let (heading, identity) = (Heading::read(&message.headers)?, signer.map(identity).transpose()?);
-    let (scheme, now_ms) = (SignatureScheme::Pkcs1, flotilla_clock::now_ms());
+    let heading = Heading::read(&message.headers)?;
+    let identity = signer.map(identity).transpose()?;
+    let scheme = SignatureScheme::Pkcs1;
+    let now_ms = flotilla_clock::now_ms();
     Ok(ReceiptDraft { heading: &heading, result, identity: identity.as_ref(), scheme, now_ms }.build()?)
 }
 

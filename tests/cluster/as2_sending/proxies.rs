@@ -59,7 +59,8 @@ async fn messages_and_tests_use_only_the_partners_own_proxy() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_refusal_of_a_proxy_names_it_and_leaves_no_doubt() -> Result<()> {
-    let (scene, bob) = (Scene::start(1).await?, ScriptedPartner::start().await?);
+    let scene = Scene::start(1).await?;
+    let bob = ScriptedPartner::start().await?;
     let failing = Receiver::start(0, Behaviour::Answer("504 Gateway Timeout"))?;
     let address = format!("127.0.0.1:{}", port_of(&failing.url)?);
     let settings = json!({"proxy": format!("http://{address}"), "ask_before_repeating": true});
@@ -84,7 +85,8 @@ async fn the_refusal_of_a_proxy_names_it_and_leaves_no_doubt() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn asynchronous_receipts_use_only_the_partners_own_proxy() -> Result<()> {
-    let ((scene, of_environment), alice) = (with_proxy_variables().await?, Receiver::start(0, Behaviour::Answer(OK))?);
+    let (scene, of_environment) = with_proxy_variables().await?;
+    let alice = Receiver::start(0, Behaviour::Answer(OK))?;
     scene.partner(RECIPIENT, &[]).await?;
     add_partner(&scene, RECIPIENT, json!({"receipt_urls": [alice.url]})).await?;
     scene.run("param set EventQueue.retryDelayInterval 1").await?;
@@ -97,7 +99,8 @@ async fn asynchronous_receipts_use_only_the_partners_own_proxy() -> Result<()> {
     alice.called(1).await?;
 
     let port = port_of(&alice.url)?;
-    let (refusing, allowing) = (Tinyproxy::start(port - 1).await?, Tinyproxy::start(port).await?);
+    let refusing = Tinyproxy::start(port - 1).await?;
+    let allowing = Tinyproxy::start(port).await?;
     scene.run(&format!("integration change {ALICE} proxy=http://127.0.0.1:{}", refusing.port)).await?;
     send("2").await?;
     scene.shows("queue list --lane as2-receipts", &format!("the proxy 127.0.0.1:{} opened no", refusing.port)).await?;

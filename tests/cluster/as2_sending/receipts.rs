@@ -17,7 +17,8 @@ pub(super) const FAILED: &str = "Failed subtransmission";
 /// Opens the message as Bob, and returns its checksum.
 fn mic_of(message: &Document) -> Result<Mic> {
     let keys = Keys { ours: vec![identity(BOB)?], partner: vec![identity(ALICE)?.certificate().clone()] };
-    let (mut opener, mut file) = (Opener::new(&message.headers, keys, Policy::default()), Vec::new());
+    let mut opener = Opener::new(&message.headers, keys, Policy::default());
+    let mut file = Vec::new();
     assert_eq!(opener.push(&message.body, &mut file), message.body.len());
     let verdict = opener.finish(&mut file).map_err(|failure| anyhow!("{}", failure.cause))?;
     assert_eq!(file, FILE);
@@ -30,7 +31,8 @@ pub(super) fn positive(message: &Document, signer: Option<&str>) -> Result<Docum
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_asynchronous_receipt_counts_on_any_node_whether_early_or_late_but_only_if_signed() -> Result<()> {
-    let (scene, bob) = (Scene::start(3).await?, ScriptedPartner::start().await?);
+    let scene = Scene::start(3).await?;
+    let bob = ScriptedPartner::start().await?;
     let settings =
         |timeout| json!({"receipt": "async", "our_receipt_url": as2_url(&scene, 1), "receipt_timeout": timeout});
     play_alice(&scene, &bob.url, &scene, settings("1h")).await?;
@@ -79,7 +81,8 @@ async fn an_asynchronous_receipt_counts_on_any_node_whether_early_or_late_but_on
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_message_in_doubt_is_repeated_unchanged_and_a_failed_one_is_sealed_again() -> Result<()> {
-    let (scene, bob) = (Scene::start(1).await?, ScriptedPartner::start().await?);
+    let scene = Scene::start(1).await?;
+    let bob = ScriptedPartner::start().await?;
     play_alice(&scene, &bob.url, &scene, json!({})).await?;
     assert!(
         scene.refusal(&format!("route set {SENDER} --step 'send site={BOB} folder=in'")).await?.contains("no folder")
@@ -88,7 +91,8 @@ async fn a_message_in_doubt_is_repeated_unchanged_and_a_failed_one_is_sealed_aga
     let event = scene.transfer(0, transfer).await?.event.context("no event")?;
 
     let posted = bob.request().await?;
-    let (first, mut ids) = (posted.message.clone(), vec![posted.message_id()]);
+    let first = posted.message.clone();
+    let mut ids = vec![posted.message_id()];
     posted.answer("502 Bad Gateway", None).await?;
     let posted = bob.request().await?;
     assert!(posted.message == first, "the repetition differs");
@@ -136,7 +140,8 @@ async fn a_message_in_doubt_is_repeated_unchanged_and_a_failed_one_is_sealed_aga
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_login_and_a_subject_go_with_the_first_request() -> Result<()> {
-    let (scene, bob) = (Scene::start(1).await?, ScriptedPartner::start().await?);
+    let scene = Scene::start(1).await?;
+    let bob = ScriptedPartner::start().await?;
     let settings = json!({"user": "acme", "login_without_tls": true, "subject": "Orders", "account": SENDER,
         "their_name": BOB, "our_name": ALICE, "identities": [format!("our-{ALICE}")], "certificates": key_file(BOB, "crt")?});
     play_alice(&scene, &bob.url, &scene, settings.clone()).await?;

@@ -7,8 +7,10 @@ use crate::common::{DEADLINE, PASSWORD, Scene};
 
 #[tokio::test]
 async fn gnupg_and_zip_interoperate_in_both_directions() -> Result<()> {
-    let (scene, home) = (Scene::automated(3, &[]).await?, tempfile::tempdir()?);
-    let (folder, gpg) = (home.path(), "gpg --batch --trust-model always");
+    let scene = Scene::automated(3, &[]).await?;
+    let home = tempfile::tempdir()?;
+    let folder = home.path();
+    let gpg = "gpg --batch --trust-model always";
     scene.run("pgp generate ours --user-id 'Bank <bank@example.org>'").await?;
     std::fs::write(
         folder.join("ours.asc"),
@@ -70,8 +72,10 @@ async fn gnupg_and_zip_interoperate_in_both_directions() -> Result<()> {
 
 #[tokio::test]
 async fn a_key_that_cannot_be_used_is_refused_before_the_first_file() -> Result<()> {
-    let (scene, home) = (Scene::automated(1, &[]).await?, tempfile::tempdir()?);
-    let (folder, gpg) = (home.path(), "gpg --batch");
+    let scene = Scene::automated(1, &[]).await?;
+    let home = tempfile::tempdir()?;
+    let folder = home.path();
+    let gpg = "gpg --batch";
     let lapsed = "--faked-system-time 20200101T000000 --passphrase '' --quick-gen-key old future-default default 1d";
     let signing = "--passphrase '' --quick-gen-key signer ed25519 sign";
     shell(
@@ -126,7 +130,8 @@ async fn memory_does_not_grow_with_the_file() -> Result<()> {
     scene
         .run(&format!("route set alice {} --step 'send site=local name=back replaces' --step delete", steps.join(" ")))
         .await?;
-    let (node, mut peaks_kib) = (&scene.cluster.nodes[0], Vec::new());
+    let node = &scene.cluster.nodes[0];
+    let mut peaks_kib = Vec::new();
     for (transfer, size) in [(1, 5), (2, megabytes)] {
         let curl = format!(
             "curl -fsS --cacert {} -u alice:{PASSWORD} -T sent {}",
@@ -149,7 +154,8 @@ async fn memory_does_not_grow_with_the_file() -> Result<()> {
 
 #[tokio::test]
 async fn a_step_whose_change_is_too_large_for_a_log_entry_fails_once() -> Result<()> {
-    let (folder, scene) = (tempfile::tempdir()?, Scene::automated(1, &[]).await?);
+    let folder = tempfile::tempdir()?;
+    let scene = Scene::automated(1, &[]).await?;
     let long = vec!["x".repeat(199); 20].join("/");
     scene.run(&format!("route set alice --step decompress --step 'move folder={long}'")).await?;
     let archive = shell(folder.path(), "touch {1..140}; zip -q x.zip *; cat x.zip").await?;

@@ -65,7 +65,8 @@ impl Places {
 
     /// Waits until every report lists exactly these paths as failed.
     async fn agree_on(&self, paths: &[&str]) -> Result<()> {
-        let (scene, expected) = (&self.scene, paths.iter().map(ToString::to_string).collect::<BTreeSet<_>>());
+        let scene = &self.scene;
+        let expected = paths.iter().map(ToString::to_string).collect::<BTreeSet<_>>();
         let gauge = format!("flotilla_transfers_failed {}\n", paths.len());
         wait_until("all places agree on the failures", DEADLINE, async || {
             // The first two checks start no program.
@@ -84,7 +85,8 @@ impl Places {
             ] {
                 ensure!(found == expected, "{place}: {found:?}");
             }
-            let (count, statistics) = (paths.len(), scene.run("statistics").await?);
+            let count = paths.len();
+            let statistics = scene.run("statistics").await?;
             ensure!(statistics["transfers"]["failed"] == count, "{statistics}");
             let daily = self.postgres.sql("select sum(failed) from flotilla_daily_volume").await?;
             ensure!(daily.trim() == count.to_string(), "daily volume: {daily}");
@@ -97,10 +99,11 @@ impl Places {
 #[tokio::test]
 async fn each_kind_of_failure_is_reported_everywhere_until_it_is_resolved() -> Result<()> {
     let site = tempfile::tempdir()?;
-    let (places, (_socket, port)) = (Places::start(site.path()).await?, closed_port()?);
+    let places = Places::start(site.path()).await?;
+    let (_socket, port) = closed_port()?;
     let scene = &places.scene;
-    let (refusing, silent) =
-        (Receiver::start(0, Behaviour::Answer("404 Not Found"))?, Receiver::start(0, Behaviour::HangUp)?);
+    let refusing = Receiver::start(0, Behaviour::Answer("404 Not Found"))?;
+    let silent = Receiver::start(0, Behaviour::HangUp)?;
     scene.run("param set EventQueue.maxRetryCount 0").await?;
     // Uploads: a dead letter, two unknown outcomes, and a file that ends up in quarantine because it was never scanned.
     scene.partner("dead", &[&format!("webhook={}", refusing.url)]).await?;
@@ -160,7 +163,8 @@ async fn each_kind_of_failure_is_reported_everywhere_until_it_is_resolved() -> R
 
 #[tokio::test]
 async fn failures_stay_visible_while_the_mail_server_is_down() -> Result<()> {
-    let (scene, (_socket, port)) = (Scene::automated(1, &[]).await?, closed_port()?);
+    let scene = Scene::automated(1, &[]).await?;
+    let (_socket, port) = closed_port()?;
     scene.run("param set EventQueue.retryDelayInterval 3600").await?;
     scene.run(&format!("integration set mail relay --server smtp://127.0.0.1:{port} from=files@example.org")).await?;
     scene

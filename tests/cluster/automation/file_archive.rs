@@ -7,7 +7,8 @@ use crate::common::Scene;
 
 #[tokio::test]
 async fn a_deleted_file_is_sent_again_to_one_destination_and_through_its_route() -> Result<()> {
-    let (sites, saved) = (tempfile::tempdir()?, tempfile::tempdir()?);
+    let sites = tempfile::tempdir()?;
+    let saved = tempfile::tempdir()?;
     let mut scene = Scene::automated(3, &node_key("SITES_DIR", sites.path())).await?;
     for site in ["bank", "dwh"] {
         std::fs::create_dir(sites.path().join(site))?;
@@ -27,7 +28,8 @@ async fn a_deleted_file_is_sent_again_to_one_destination_and_through_its_route()
     let delivered = std::fs::read(at("dwh/in/P1"))?;
     assert_eq!(delivered, [0xc1, 0xc2, 0xc3]);
     let listed = scene.run("archive list --account alice --to dwh").await?;
-    let (id, out) = (&listed["items"][0]["id"], saved.path().join("sent"));
+    let id = &listed["items"][0]["id"];
+    let out = saved.path().join("sent");
     scene.run(&format!("archive download {id} --out {}", out.display())).await?;
     assert_eq!(std::fs::read(out)?, delivered);
     scene.shows("audit list", &format!("the contents of archived file {id} of alice")).await?;

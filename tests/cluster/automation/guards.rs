@@ -16,7 +16,8 @@ async fn of_two_equal_payments_exactly_one_passes_although_the_primary_dies() ->
         .await?;
     let primary = scene.primary_as_seen_by(0).await?;
     for number in 1..=PAYMENTS {
-        let (one, other) = (format!("PAY_{number}_a"), format!("PAY_{number}_b"));
+        let one = format!("PAY_{number}_a");
+        let other = format!("PAY_{number}_b");
         tokio::try_join!(
             scene.upload(primary, "alice", &one, vec![number]),
             scene.upload((primary + 1) % 3, "alice", &other, vec![number]),
@@ -24,7 +25,8 @@ async fn of_two_equal_payments_exactly_one_passes_although_the_primary_dies() ->
     }
     scene.crash(primary).await?;
     let (passed, held) = wait_until("a verdict on every file", DEADLINE, async || {
-        let (passed, held) = (scene.paths("host").await?, scene.run("transfer list --state held").await?);
+        let passed = scene.paths("host").await?;
+        let held = scene.run("transfer list --state held").await?;
         let held = held["items"].as_array().cloned().unwrap_or_default();
         Ok((passed.len() + held.len() == 2 * usize::from(PAYMENTS)).then_some((passed, held)))
     })

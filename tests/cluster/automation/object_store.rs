@@ -139,7 +139,9 @@ async fn the_nodes_move_small_files_many_at_a_time_with_one_request_for_each_ste
     let (scene, bucket) = tokio::try_join!(Scene::start(3), HabitServer::start(ServerKind::S3, &[]))?;
     scene.partner("alice", &[]).await?;
     bucket.set_delay(Duration::from_millis(100));
-    let (url, endpoint, user) = (bucket.url(), bucket.endpoint().unwrap_or_default(), HabitServer::USER);
+    let url = bucket.url();
+    let endpoint = bucket.endpoint().unwrap_or_default();
+    let user = HabitServer::USER;
     let site = format!(
         "integration set site s3 --server {url} endpoint={endpoint} user={user} max_connections=16 --secret-stdin"
     );

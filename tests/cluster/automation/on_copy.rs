@@ -55,7 +55,8 @@ async fn a_test_decrypts_and_unpacks_through_any_node_and_changes_nothing() -> R
 
 #[tokio::test]
 async fn a_test_takes_samples_and_schedules_and_says_why_it_ends() -> Result<()> {
-    let (scene, folder) = (Scene::automated(1, &[]).await?, tempfile::tempdir()?);
+    let scene = Scene::automated(1, &[]).await?;
+    let folder = tempfile::tempdir()?;
     scene.partner("bob", &[]).await?;
     shell(folder.path(), "printf 'a€' > a.txt; head -c 131073 /dev/zero > large").await?;
     let sample =
@@ -88,7 +89,8 @@ async fn a_test_names_what_would_fail_at_the_site_or_on_the_node() -> Result<()>
         "mkdir site; echo old > site/a.txt; echo new > a.txt; printf '#!/bin/sh\\ntouch ran' > run.sh; chmod +x run.sh";
     shell(folder.path(), script).await?;
     let keys = [node_key("COMMANDS_DIR", folder.path()), node_key("SITES_DIR", folder.path())].concat();
-    let (scene, path) = (Scene::automated(1, &keys).await?, folder.path().display());
+    let scene = Scene::automated(1, &keys).await?;
+    let path = folder.path().display();
     scene.run(&format!("integration set site bank --server file://{path}/site")).await?;
     scene.run("route set alice --name first --step checksum").await?;
     let test = |steps: &str| format!("route test alice --sample {path}/a.txt {steps}");

@@ -19,8 +19,10 @@ pub(super) struct Switch {
 
 impl Switch {
     pub(super) async fn start(target: u16) -> Result<(Arc<Self>, u16)> {
-        let (switch, listener) = (Arc::new(Self::default()), TcpListener::bind("127.0.0.1:0").await?);
-        let (shared, port) = (Arc::clone(&switch), listener.local_addr()?.port());
+        let switch = Arc::new(Self::default());
+        let listener = TcpListener::bind("127.0.0.1:0").await?;
+        let shared = Arc::clone(&switch);
+        let port = listener.local_addr()?.port();
         tokio::spawn(async move {
             while let Ok((mut client, _)) = listener.accept().await {
                 if !shared.is_open.load(Ordering::SeqCst) {
@@ -39,7 +41,8 @@ async fn an_outage_causes_few_connections_and_one_mail_for_each_cause() -> Resul
     const FILES: usize = 30;
     let (scene, sshd, smtp) = tokio::try_join!(Scene::automated(1, &[]), Sshd::start(""), SmtpServer::start())?;
     let (switch, port) = Switch::start(sshd.port).await?;
-    let (key, folder) = (&sshd.fingerprint, sshd.folder.path().display());
+    let key = &sshd.fingerprint;
+    let folder = sshd.folder.path().display();
     let site = format!("--server sftp://127.0.0.1:{port} --secret-file {folder}/client user=partner host_keys={key}");
     scene.run(&format!("site add bank {site} retry_for=1s")).await?;
     scene

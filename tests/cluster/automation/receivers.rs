@@ -9,7 +9,8 @@ use crate::common::Scene;
 async fn each_statement_of_an_archive_reaches_the_site_of_its_partner_once() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let script = "mkdir ann bob; for n in 1 2; do echo $n > camt_$n.xml; done; zip -q all.zip camt_*; cat all.zip";
-    let (zip, path) = (shell(folder.path(), script).await?, folder.path().display());
+    let zip = shell(folder.path(), script).await?;
+    let path = folder.path().display();
     let mut scene = Scene::automated(1, &node_key("SITES_DIR", folder.path())).await?;
     scene.run("group add customers").await?;
     for (name, number) in [("ann", 1), ("bob", 20)] {

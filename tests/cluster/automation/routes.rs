@@ -48,7 +48,8 @@ async fn a_route_waits_for_its_trigger_and_reports_a_failure_by_mail() -> Result
         .run(&format!("integration set mail relay --server {} from=ft@example.org without_tls", smtp.plain_url))
         .await?;
     scene.run("integration test relay").await?;
-    let (folder, url) = (tempfile::tempdir()?, &smtp.starttls_url);
+    let folder = tempfile::tempdir()?;
+    let url = &smtp.starttls_url;
     let ca = folder.path().join("ca.pem");
     std::fs::write(&ca, &smtp.authority_pem)?;
     let login = format!("user={USER} oauth_client_id=app oauth_token_url={}", smtp.token_url);
@@ -116,7 +117,8 @@ async fn partners_learn_only_of_faults_in_their_files(scene: &Scene, smtp: &Smtp
         route(steps).await?;
         scene.process(file, "text").await?;
         scene.drained(0).await?;
-        let (partner, operator) = (last_to("desk@"), last_to("ops@"));
+        let partner = last_to("desk@");
+        let operator = last_to("ops@");
         assert!(partner.contains(for_partner) && partner.contains(file), "{partner}");
         assert!(!partner.contains(for_operator) && !partner.contains("inner"), "{partner}");
         assert!(operator.contains(for_operator), "{operator}");
@@ -175,7 +177,9 @@ async fn retention_matches_its_preview() -> Result<()> {
 
 #[tokio::test]
 async fn an_export_reproduces_the_setup_on_another_cluster() -> Result<()> {
-    let (test, production, folder) = (Scene::automated(1, &[]).await?, Scene::start(1).await?, tempfile::tempdir()?);
+    let test = Scene::automated(1, &[]).await?;
+    let production = Scene::start(1).await?;
+    let folder = tempfile::tempdir()?;
     let example = include_str!("../../../docs/examples/routes.toml")
         .replace("calendar = \"holidays\"", "calendar = \"holidays\", paused = true");
     let file = folder.path().join("routes.toml");

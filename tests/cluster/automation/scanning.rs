@@ -28,7 +28,8 @@ async fn a_file_cannot_be_downloaded_before_the_scanner_releases_it() -> Result<
 
     clamav.stop_clamd();
     scene.run("param set EventQueue.maxRetryCount 0").await?;
-    let (node, folder) = (&scene.cluster.nodes[0], tempfile::tempdir()?);
+    let node = &scene.cluster.nodes[0];
+    let folder = tempfile::tempdir()?;
     let curl = format!("curl -sSk -u alice:{PASSWORD} sftp://{}", node.sftp_address());
     let upload = format!("echo one > f; {curl}/w.part -T f; {curl}/w.part -aT f -Q '-rename /w.part /waits'");
     assert_eq!(

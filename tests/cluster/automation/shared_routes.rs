@@ -71,7 +71,8 @@ async fn a_shared_schedule_runs_once_for_each_member_and_time_while_a_node_dies(
     scene.run("account set bob --group banks").await?;
     scene.crash(0).await?;
     let count = runs(&scene, "alice", 0).await?.len();
-    let (of_alice, of_bob) = (runs(&scene, "alice", count + 2).await?, runs(&scene, "bob", 2).await?);
+    let of_alice = runs(&scene, "alice", count + 2).await?;
+    let of_bob = runs(&scene, "bob", 2).await?;
     for times in [&of_alice, &of_bob] {
         ensure!(times.windows(2).all(|pair| pair[0] + 1 == pair[1]), "a run is missing: {times:?}");
     }

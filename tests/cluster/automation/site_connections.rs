@@ -20,7 +20,8 @@ impl Bank {
     async fn start(nodes: u16, settings: &str) -> Result<Self> {
         let (scene, sshd) = tokio::try_join!(Scene::automated(nodes, &[]), Sshd::start(""))?;
         let relay = CountingRelay::start(sshd.port).await?;
-        let (key, folder) = (&sshd.fingerprint, sshd.folder.path().display());
+        let key = &sshd.fingerprint;
+        let folder = sshd.folder.path().display();
         let site = format!("--server sftp://127.0.0.1:{} --secret-file {folder}/client user=partner", relay.port);
         scene.run(&format!("integration set site bank {site} host_keys={key} {settings}")).await?;
         scene.run("route set alice --step 'send site=bank'").await?;
@@ -50,7 +51,8 @@ impl Bank {
 
     /// The sum of a metric of the site on one node.
     async fn metric(&self, index: usize, name: &str) -> Result<usize> {
-        let (text, start) = (self.scene.metrics(index).await?, format!("flotilla_integration_{name}{{"));
+        let text = self.scene.metrics(index).await?;
+        let start = format!("flotilla_integration_{name}{{");
         let lines = text.lines().filter(|line| line.starts_with(&start));
         Ok(lines.filter_map(|line| line.rsplit(' ').next()?.parse::<usize>().ok()).sum())
     }
@@ -86,7 +88,8 @@ async fn a_route_needs_few_logins_and_idle_connections_are_closed() -> Result<()
     bank.relay.admit_only_one();
     let uploads = AtomicUsize::new(0);
     wait_until("a node that an idle connection has locked out delivers in its first attempt", DEADLINE, async || {
-        let (number, refused) = (uploads.fetch_add(1, Ordering::Relaxed), bank.relay.counts().refused);
+        let number = uploads.fetch_add(1, Ordering::Relaxed);
+        let refused = bank.relay.counts().refused;
         let transfer = bank.scene.upload(number % 3, "alice", &format!("c{number}"), vec![1]).await?;
         let ended = bank.scene.ended(number % 3, transfer).await?;
         let is_first_attempt = ended.failure.is_none() && ended.steps.len() == 1;

@@ -47,7 +47,8 @@ async fn each_credential_of_a_site_can_be_set_separately() -> Result<()> {
 #[tokio::test]
 async fn webdav_and_syslog_get_a_client_certificate() -> Result<()> {
     let (scene, rsyslog) = tokio::try_join!(Scene::start(1), Rsyslog::start("x509/certvalid"))?;
-    let (folder, at) = (rsyslog.folder.path(), rsyslog.folder.path().display());
+    let folder = rsyslog.folder.path();
+    let at = rsyslog.folder.path().display();
     let nginx = Nginx::start(&format!("ssl_verify_client on; ssl_client_certificate {at}/ca.pem;")).await?;
     std::fs::write(folder.join("nginx.pem"), nginx.certificate.pem())?;
     // The server's certificate has no usage restrictions, so it also works as a client certificate.
@@ -60,7 +61,8 @@ async fn webdav_and_syslog_get_a_client_certificate() -> Result<()> {
         .await?;
     scene.run(&format!("integration set tracking siem --server {} --server-ca {at}/ca.pem", rsyslog.url)).await?;
     for (name, file) in [("dav", "client.p12 --passphrase-stdin"), ("siem", "client.pem")] {
-        let (test, store) = (format!("integration test {name}"), format!("integration change {name} --secret-part"));
+        let test = format!("integration test {name}");
+        let store = format!("integration change {name} --secret-part");
         scene.refusal(&test).await?;
         assert!(
             scene.refusal(&format!("{store} client_certificate={at}/server.pem")).await?.contains("no private key")

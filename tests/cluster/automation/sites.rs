@@ -88,7 +88,8 @@ async fn each_of_200_firings_delivers_once_while_nodes_die() -> Result<()> {
     }
     // A run that had an unknown outcome is in the transfer log too.
     let original = scene.transfers(0, "alice").await?.into_iter().find(|transfer| transfer.path == "original");
-    let (mut seconds, original) = (BTreeMap::<_, Vec<u64>>::new(), original.context("the upload is not listed")?);
+    let mut seconds = BTreeMap::<_, Vec<u64>>::new();
+    let original = original.context("the upload is not listed")?;
     for transfer in scene.transfers(0, "bob").await? {
         assert_eq!(transfer.sha256, original.sha256, "{}", transfer.path);
         let (name, second) = transfer.path.trim_end_matches(".bin").split_once('/').context("no folder")?;

@@ -22,8 +22,8 @@ fn positions(texts: &[String]) -> BTreeSet<u64> {
 async fn readers_miss_nothing_while_nodes_and_the_database_fail() -> Result<()> {
     let (mut scene, mut postgres, syslog) =
         tokio::try_join!(Scene::automated(3, &[]), Postgres::start(), Rsyslog::start("anon"))?;
-    let (receiver, authorities) =
-        (Receiver::start(0, Behaviour::Answer("204 No Content"))?, tempfile::NamedTempFile::new()?);
+    let receiver = Receiver::start(0, Behaviour::Answer("204 No Content"))?;
+    let authorities = tempfile::NamedTempFile::new()?;
     scene.run("route set alice --step checksum").await?;
     scene.process("before", "only the back-fill has this one").await?;
     let set = format!("integration set tracking --server-ca {}", authorities.path().display());
@@ -85,8 +85,8 @@ async fn readers_miss_nothing_while_nodes_and_the_database_fail() -> Result<()> 
 #[tokio::test]
 async fn a_stream_resumes_after_the_last_event() -> Result<()> {
     let scene = Scene::automated(1, &[]).await?;
-    let (node, seen) =
-        (&scene.cluster.nodes[0], scene.run("tracking list").await?["position"].as_u64().context("no position")?);
+    let node = &scene.cluster.nodes[0];
+    let seen = scene.run("tracking list").await?["position"].as_u64().context("no position")?;
     let request =
         scene.cluster.client().get(format!("{}/api/v2.0/tracking/stream", node.admin_url())).timeout(DEADLINE);
     let token = std::fs::read_to_string(node.dir.join("admin.token"))?;

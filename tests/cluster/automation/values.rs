@@ -50,7 +50,8 @@ async fn values_name_a_file_and_choose_its_steps() -> Result<()> {
 
 #[tokio::test]
 async fn each_file_keeps_its_values_through_later_steps_and_a_retry() -> Result<()> {
-    let (scene, folder) = (Scene::automated(1, &[]).await?, tempfile::tempdir()?);
+    let scene = Scene::automated(1, &[]).await?;
+    let folder = tempfile::tempdir()?;
     scene.partner("host", &[]).await?;
     let steps =
         "--step 'read regex=(?<batch>[a-z]+)[.]zip' --step decompress --step 'read from=csv values=branch=Branch'

@@ -44,7 +44,8 @@ async fn unpacked_files_stay_hidden_through_a_failure_and_a_crash() -> Result<()
 
 #[tokio::test]
 async fn kept_files_expire_and_no_step_loses_the_only_copy() -> Result<()> {
-    let (scene, folder) = (Scene::automated(1, &[]).await?, tempfile::tempdir()?);
+    let scene = Scene::automated(1, &[]).await?;
+    let folder = tempfile::tempdir()?;
     assert!(scene.refusal("route set alice --step 'afterwards for=3m'").await?.contains("minutes or as months"));
     for (name, steps) in [
         ("a", "--step 'copy folder=in' --step delete"),

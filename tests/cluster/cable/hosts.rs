@@ -156,7 +156,8 @@ impl Hosts {
 
     /// Sets up a node with its host's name and default settings, and waits until it is ready. The first node creates the cluster.
     pub(super) async fn add_node(&mut self, number: u16) -> Result<()> {
-        let (dir, name) = (self.node_dir(number), format!("n{number}.test"));
+        let dir = self.node_dir(number);
+        let name = format!("n{number}.test");
         let place = ["--dir", &dir, "--name", &name];
         if number == 1 {
             self.command(number, &[&["init"], &place[..]].concat()).await?;

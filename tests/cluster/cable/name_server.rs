@@ -24,7 +24,8 @@ pub(super) struct NameServer {
 
 impl NameServer {
     pub(super) async fn start(addresses: impl IntoIterator<Item = IpAddr>) -> Result<Self> {
-        let (records, mut tasks) = (Records::default(), Vec::new());
+        let records = Records::default();
+        let mut tasks = Vec::new();
         for address in addresses {
             let socket = UdpSocket::bind(SocketAddr::new(address, 53)).await?;
             tasks.push(tokio::spawn(serve(socket, Arc::clone(&records))));
@@ -56,7 +57,8 @@ async fn serve(socket: UdpSocket, records: Records) {
 
 /// Returns `None` if the message is not a query.
 fn answer(question: &[u8], records: &BTreeMap<String, Vec<IpAddr>>) -> Option<Vec<u8>> {
-    let (mut labels, mut at) = (Vec::new(), HEADER_BYTES);
+    let mut labels = Vec::new();
+    let mut at = HEADER_BYTES;
     while let length @ 1.. = usize::from(*question.get(at)?) {
         let label = question.get(at + 1..at + 1 + length)?;
         labels.push(String::from_utf8_lossy(label).to_lowercase());

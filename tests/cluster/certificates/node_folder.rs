@@ -11,12 +11,15 @@ use super::{CertificateFiles, done, flotilla};
 #[tokio::test]
 async fn a_node_folder_can_be_prepared_manually() -> Result<()> {
     let files = CertificateFiles::new()?;
-    let (dir, path) = (files.text("node"), |name: &str| files.text(name));
+    let dir = files.text("node");
+    let path = |name: &str| files.text(name);
     let said = |output: Output| String::from_utf8_lossy(&output.stderr).into_owned();
     let unnamed = said(flotilla(&["ca", "generate", "--dir", &dir])?);
     assert!(unnamed.contains("--common-name"), "{unnamed}");
     done(flotilla(&["ca", "generate", "--dir", &dir, "--common-name", "a CA by hand", "--key", "ed25519"])?)?;
-    let (pem, file, password) = (path("ca.pem"), path("shared.p12"), path("password"));
+    let pem = path("ca.pem");
+    let file = path("shared.p12");
+    let password = path("password");
     done(flotilla(&["ca", "export", "--dir", &dir, "--out", &pem])?)?;
     assert!(files.openssl("x509 -in ca.pem -noout -subject")?.contains("a CA by hand"));
     let unbound = said(flotilla(&["cert", "generate", "--dir", &dir, "--alias", "mesh"])?);

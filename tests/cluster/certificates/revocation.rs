@@ -14,7 +14,8 @@ async fn switch_to_company(scene: &Scene, files: &CertificateFiles) -> Result<()
     let company = files.text("company.pem");
     run(scene, 0, &["ca", "import", &company]).await?;
     for node in ["1", "2", "3"] {
-        let (request, reply) = (format!("{node}.csr"), format!("{node}.pem"));
+        let request = format!("{node}.csr");
+        let reply = format!("{node}.pem");
         let csr =
             ["cert", "csr", "--node", node, "--alias", "company", "--out", &files.text(&request)].map(str::to_owned);
         run(scene, 0, &csr.iter().map(String::as_str).collect::<Vec<_>>()).await?;
@@ -40,7 +41,8 @@ async fn switch_to_company(scene: &Scene, files: &CertificateFiles) -> Result<()
 
 #[tokio::test]
 async fn a_revoked_node_is_cut_off_and_can_be_repaired_locally() -> Result<()> {
-    let (mut scene, files) = (Scene::start(3).await?, CertificateFiles::new()?);
+    let mut scene = Scene::start(3).await?;
+    let files = CertificateFiles::new()?;
     switch_to_company(&scene, &files).await?;
     let victim = certificate(&scene, 3, "company").await?;
     let said = refused(&scene, 0, &["cert", "revoke", "--node", "3", "--alias", "company"]).await?;
@@ -67,7 +69,8 @@ async fn a_revoked_node_is_cut_off_and_can_be_repaired_locally() -> Result<()> {
     // The certificate's CA is external, so an operator has to create a new request in the node's folder.
     scene.cluster.nodes[2].kill()?;
     let dir = scene.cluster.nodes[2].dir.display().to_string();
-    let (request, reply) = (files.text("again.csr"), files.text("again.pem"));
+    let request = files.text("again.csr");
+    let reply = files.text("again.pem");
     done(flotilla(&["cert", "csr", "--dir", &dir, "--alias", "company", "--out", &request])?)?;
     files.company_signs("again.csr", "again.pem")?;
     done(flotilla(&["cert", "import-reply", "--dir", &dir, "--alias", "company", &reply])?)?;

@@ -14,9 +14,11 @@ use crate::load::SteadyLoad;
 
 #[tokio::test]
 async fn a_certificate_is_distributed_as_p12_and_activated_under_load() -> Result<()> {
-    let (scene, files) = (Scene::start(3).await?, CertificateFiles::new()?);
+    let scene = Scene::start(3).await?;
+    let files = CertificateFiles::new()?;
     scene.partner("alice", &["checksum"]).await?;
-    let (file, password) = (files.text("mesh.p12"), files.text("password"));
+    let file = files.text("mesh.p12");
+    let password = files.text("password");
     run(&scene, 0, &["cert", "generate", "--alias", "mesh", "--shared", "--key", "rsa-2048"]).await?;
     let export = ["cert", "export", "--alias", "mesh", "--out", &file, "--file-password", &password];
     let told = run(&scene, 0, &export).await?;
@@ -67,10 +69,12 @@ async fn a_certificate_is_distributed_as_p12_and_activated_under_load() -> Resul
 
 #[tokio::test]
 async fn certificates_that_would_cut_a_node_off_are_refused() -> Result<()> {
-    let (scene, files) = (Scene::start(3).await?, CertificateFiles::new()?);
+    let scene = Scene::start(3).await?;
+    let files = CertificateFiles::new()?;
     files.make_company()?;
     // The certificate is bound to its node, so no other node may import it.
-    let (bound, password) = (files.text("bound.p12"), files.text("password"));
+    let bound = files.text("bound.p12");
+    let password = files.text("password");
     run(&scene, 0, &["cert", "export", "--alias", "flotilla-cluster", "--out", &bound, "--file-password", &password])
         .await?;
     let import = ["cert", "import", "--node", "2", "--alias", "other", "--file-password", &password, &bound];

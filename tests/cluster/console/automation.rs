@@ -9,7 +9,8 @@ use crate::common::Scene;
 
 pub(super) async fn look(browser: &Browser, name: &str) -> Result<()> {
     browser.picture(name).await?;
-    let (barriers, wider) = (browser.barriers().await?, browser.scrolls_sideways().await?);
+    let barriers = browser.barriers().await?;
+    let wider = browser.scrolls_sideways().await?;
     ensure!(barriers.is_empty() && !wider, "{name}: {barriers:#?}, scrolls sideways: {wider}");
     Ok(())
 }

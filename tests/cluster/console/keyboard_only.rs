@@ -34,7 +34,8 @@ impl Day {
     }
 
     async fn find_and_retry(&self) -> Result<()> {
-        let (scene, browser) = (&self.scene, &self.browser);
+        let scene = &self.scene;
+        let browser = &self.browser;
         let receiver = Receiver::start(0, Behaviour::Answer("404 Not Found"))?;
         scene.partner("alice", &["checksum", &format!("webhook={}", receiver.url)]).await?;
         for month in ["january", "february", "march"] {
@@ -103,7 +104,9 @@ impl Day {
     }
 
     async fn be_a_partner(&self) -> Result<()> {
-        let (scene, browser, folder) = (&self.scene, &self.browser, tempfile::tempdir()?);
+        let scene = &self.scene;
+        let browser = &self.browser;
+        let folder = tempfile::tempdir()?;
         scene.partner("carol", &[]).await?;
         browser.open(&page(scene, 0, "web/login")).await?;
         self.log_in("carol", PASSWORD).await?;

@@ -18,15 +18,14 @@ pub(super) async fn joined_by_page(scene: &Scene, browser: &Browser, folder: &Pa
     browser.click("form[action$=token] button").await?;
     browser.reads("[role=status]", "will not be shown again").await?;
     browser.picture("join-token").await?;
-    let (token, command) = (browser.text_of("#secret").await?, browser.text_of("#command").await?);
+    let token = browser.text_of("#secret").await?;
+    let command = browser.text_of("#command").await?;
     let (line, _) = command.split_once('\n').context("the command has one line")?;
     ensure!(line.starts_with("flotilla join --name 127.0.0.1 --primary https://") && line.ends_with(&token), "{line}");
     // A node on its own host needs no port options, but here three nodes share one host.
     let ports = NodePorts::of(free_base_port(1)?, 1);
-    let (dir, [cluster, admin, transfer]) = (
-        folder.join("node").display().to_string(),
-        [ports.cluster, ports.admin, ports.transfer].map(|port| port.to_string()),
-    );
+    let dir = folder.join("node").display().to_string();
+    let [cluster, admin, transfer] = [ports.cluster, ports.admin, ports.transfer].map(|port| port.to_string());
     let mut arguments: Vec<&str> = line.split(' ').skip(1).collect();
     arguments.extend(["--dir", &dir, "--bind", "127.0.0.1", "--cluster-port", &cluster]);
     arguments.extend(["--admin-port", &admin, "--transfer-port", &transfer]);

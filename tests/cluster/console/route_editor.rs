@@ -67,7 +67,8 @@ async fn add_suppliers(scene: &Scene, sshd: &Sshd, smtp: &SmtpServer) -> Result<
 /// A sample that is too large is refused at once. A valid one remains selected for the next test.
 async fn test_with_sample(browser: &Browser, encrypted: &[u8]) -> Result<()> {
     let folder = tempfile::tempdir()?;
-    let (large, sample) = (folder.path().join("large"), folder.path().join("sample.zip.pgp"));
+    let large = folder.path().join("large");
+    let sample = folder.path().join("sample.zip.pgp");
     std::fs::write(&large, vec![0; 300_000])?;
     std::fs::write(&sample, encrypted)?;
     browser.choose_file("#field-file", &large).await?;

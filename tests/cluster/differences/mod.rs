@@ -26,7 +26,8 @@ const PROTECTED: [&str; 2] = ["closed/file", "readonly/file"];
 
 /// Runs `compare.py` with these arguments against a new node.
 async fn compare(arguments: &[&str]) -> Result<()> {
-    let (scene, folder) = (Scene::start(1).await?, tempfile::tempdir()?);
+    let scene = Scene::start(1).await?;
+    let folder = tempfile::tempdir()?;
     scene.partner(ACCOUNT, &[]).await?;
     for path in PROTECTED {
         scene.upload(0, ACCOUNT, path, b"0123456789".to_vec()).await?;
@@ -63,7 +64,8 @@ async fn closed_files(scene: &Scene) -> Result<Vec<Value>> {
 #[tokio::test]
 async fn ftps_differs_from_vsftpd_only_as_documented() -> Result<()> {
     let vsftpd = Vsftpd::start().await?;
-    let (address, root) = (format!("127.0.0.1:{}", vsftpd.port), vsftpd.root.display().to_string());
+    let address = format!("127.0.0.1:{}", vsftpd.port);
+    let root = vsftpd.root.display().to_string();
     compare(&["ftp", &address, Vsftpd::USER, Vsftpd::PASSWORD, &root]).await
 }
 

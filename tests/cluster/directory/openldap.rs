@@ -8,7 +8,8 @@ use super::slapd::{BIND_DN, BIND_PASSWORD, Slapd, dn_of, group_dn, succeed, text
 use crate::common::{DEADLINE, Scene};
 
 async fn connect(scene: &Scene, slapd: &Slapd) -> Result<()> {
-    let (server, ca) = (format!("ldap://127.0.0.1:{}", slapd.port), text(&slapd.certificate()));
+    let server = format!("ldap://127.0.0.1:{}", slapd.port);
+    let ca = text(&slapd.certificate());
     // The first server in the list is down.
     let arguments = [
         "integration",
@@ -112,7 +113,8 @@ async fn directory_users_can_log_in_until_the_directory_locks_them_out() -> Resu
     slapd.modify(&dn_of("ann"), "add: pwdAccountLockedTime\npwdAccountLockedTime: 000001010000Z\n")?;
     slapd.modify(&group_dn("ops"), "replace: member\nmember: uid=dave,ou=people,dc=example,dc=org\n")?;
     wait_until("the users lose access", DEADLINE, async || {
-        let (ann, olga) = (log_in(&scene, 1, "ann", "pw-ann").await?, status("olga", "pw-olga").await?);
+        let ann = log_in(&scene, 1, "ann", "pw-ann").await?;
+        let olga = status("olga", "pw-olga").await?;
         Ok((ann == StatusCode::UNAUTHORIZED && olga == StatusCode::UNAUTHORIZED).then_some(()))
     })
     .await?;
@@ -125,7 +127,8 @@ async fn directory_users_can_log_in_until_the_directory_locks_them_out() -> Resu
 #[tokio::test]
 async fn an_ssh_key_from_the_directory_works_for_sftp() -> Result<()> {
     let slapd = Slapd::start(&["ann"], &[("all-partners", &[&dn_of("ann")])]).await?;
-    let (scene, folder) = (Scene::start(1).await?, tempfile::tempdir()?);
+    let scene = Scene::start(1).await?;
+    let folder = tempfile::tempdir()?;
     let refused = connect(&scene, &slapd).await.unwrap_err().to_string();
     assert!(refused.contains("there is no group"), "{refused}");
     scene.cluster.command(0, &["group", "set", "banks"]).await?;

@@ -36,9 +36,11 @@ fn tool(configuration: &str, arguments: &[&str]) -> Result<()> {
 
 impl DomainController {
     async fn start() -> Result<Self> {
-        let (folder, network) = (tempfile::tempdir()?, Namespaces::make(1, false)?);
+        let folder = tempfile::tempdir()?;
+        let network = Namespaces::make(1, false)?;
         let host = network.address(1).to_string();
-        let (path, target) = (text(folder.path()), format!("--targetdir={}/domain", text(folder.path())));
+        let path = text(folder.path());
+        let target = format!("--targetdir={}/domain", text(folder.path()));
         let provision = ["domain", "provision", "--realm=FLOTILLA.TEST", "--domain=FLOTILLA", "--server-role=dc"];
         let admin = format!("--adminpass={ADMINISTRATOR}");
         let names = ["--dns-backend=NONE", "--host-name=dc1", "--host-ip=127.0.0.1", &admin, &target];
@@ -88,8 +90,8 @@ async fn active_directory_users_can_log_in() -> Result<()> {
     let controller = DomainController::start().await?;
     let scene = Scene::start(1).await?;
     scene.cluster.command(0, &["param", "set", "Directories.refreshInterval", "10"]).await?;
-    let (server, ca) =
-        (format!("ldaps://{}", controller.network.address(1)), text(&controller.folder.path().join("cert.pem")));
+    let server = format!("ldaps://{}", controller.network.address(1));
+    let ca = text(&controller.folder.path().join("cert.pem"));
     let arguments = [
         "integration",
         "set-directory",

@@ -32,7 +32,8 @@ async fn connect(scene: &Scene, provider: &SimpleSamlPhp, browser: &Browser) -> 
     browser.fill("[name=password]", ADAS_PASSWORD).await?;
     browser.click("button.primary").await?;
     browser.choose("[name=saml]", "true").await?;
-    let (url, authority) = (provider.metadata_url(), std::fs::read_to_string(provider.ca_file())?);
+    let url = provider.metadata_url();
+    let authority = std::fs::read_to_string(provider.ca_file())?;
     let fields = [
         ("name", "corp"),
         ("issuer", &url),
@@ -95,7 +96,8 @@ async fn large_metadata_with_only_post_works(scene: &Scene, metadata: &str) -> R
 
 #[tokio::test]
 async fn users_log_in_through_any_node_and_a_response_works_once() -> Result<()> {
-    let (scene, provider) = (Scene::with_administrator(2, "administrator").await?, SimpleSamlPhp::start().await?);
+    let scene = Scene::with_administrator(2, "administrator").await?;
+    let provider = SimpleSamlPhp::start().await?;
     let console = |node: usize, page: &str| format!("{}/console/{page}", scene.cluster.nodes[node].admin_url());
     let olga = Browser::start_logging("performance").await?;
     connect(&scene, &provider, &olga).await?;
@@ -113,7 +115,8 @@ async fn users_log_in_through_any_node_and_a_response_works_once() -> Result<()>
     let authorities: Vec<_> = scene.cluster.nodes.iter().map(LocalNode::authority_file).collect();
     let client = flotilla_http_client::builder(HttpPeer::Node, tls_client_config(&authorities)?).build()?;
     let begun = client.get(console(0, "sso/corp")).send().await?;
-    let (cookie, location) = (begun.headers()[SET_COOKIE].to_str()?, begun.headers()[LOCATION].to_str()?);
+    let cookie = begun.headers()[SET_COOKIE].to_str()?;
+    let location = begun.headers()[LOCATION].to_str()?;
     olga.open(&provider.tile_url("nobody")).await?;
     let fields =
         "new URLSearchParams(new FormData(new DOMParser().parseFromString(text, 'text/html').forms[0])).toString()";

@@ -60,9 +60,11 @@ async fn send(scene: &Scene, method: Method, path: &str, body: Value) -> Result<
 
 #[tokio::test]
 async fn a_deactivation_ends_sessions_keys_and_tokens_on_another_node() -> Result<()> {
-    let (scene, folder) = (Scene::start(2).await?, tempfile::tempdir()?);
-    let (apply, path, client) =
-        (add_provider(&scene, folder.path()).await?, folder.path().display(), scene.cluster.client());
+    let scene = Scene::start(2).await?;
+    let folder = tempfile::tempdir()?;
+    let apply = add_provider(&scene, folder.path()).await?;
+    let path = folder.path().display();
+    let client = scene.cluster.client();
     let guess = client.get(format!("{}/Users", endpoint(&scene, 0))).bearer_auth(&TOKEN[1..]);
     assert_eq!(guess.send().await?.status(), StatusCode::UNAUTHORIZED);
     let ann = send(&scene, Method::POST, "Users", json!({"userName": "ann"})).await?;
@@ -118,7 +120,8 @@ async fn a_deactivation_ends_sessions_keys_and_tokens_on_another_node() -> Resul
 
 #[tokio::test]
 async fn parallel_changes_of_a_group_succeed_and_scim2_tester_finds_no_fault() -> Result<()> {
-    let (scene, folder) = (Scene::start(1).await?, tempfile::tempdir()?);
+    let scene = Scene::start(1).await?;
+    let folder = tempfile::tempdir()?;
     add_provider(&scene, folder.path()).await?;
     let user = |number| send(&scene, Method::POST, "Users", json!({"userName": format!("user{number}")}));
     let group = send(&scene, Method::POST, "Groups", json!({"displayName": "Lunch"})).await?;

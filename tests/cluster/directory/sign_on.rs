@@ -79,7 +79,8 @@ async fn log_in(browser: &Browser, name: &str) -> Result<()> {
 async fn signing_on(nodes: u16, is_like_ad_fs: bool) -> Result<(Scene, Provider)> {
     let scene = Scene::start(nodes).await?;
     let provider = Provider::start(&scene, is_like_ad_fs).await?;
-    let (issuer, ca) = (provider.url(), text(&provider.folder.path().join("cert.pem")));
+    let issuer = provider.url();
+    let ca = text(&provider.folder.path().join("cert.pem"));
     let arguments = [
         "integration",
         "set-sign-on",

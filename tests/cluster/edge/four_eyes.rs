@@ -14,9 +14,11 @@ async fn an_edge_is_paired_and_taken_over_only_after_the_approval() -> Result<()
     scene.cluster.command_with_input(0, &add, &format!("{ADAS_PASSWORD}\n")).await?;
     scene.partner(ACCOUNT, &[]).await?;
     scene.run("approvals enable").await?;
-    let (node, password) = (&scene.cluster.nodes[0], tempfile::NamedTempFile::new()?);
+    let node = &scene.cluster.nodes[0];
+    let password = tempfile::NamedTempFile::new()?;
     std::fs::write(password.path(), ADAS_PASSWORD)?;
-    let (url, ca) = (node.admin_url(), node.authority_file().display().to_string());
+    let url = node.admin_url();
+    let ca = node.authority_file().display().to_string();
     let password = password.path().display().to_string();
     let exits_with = |code: i32, user: &str, words: &[&str]| -> Result<()> {
         let output =
@@ -25,10 +27,12 @@ async fn an_edge_is_paired_and_taken_over_only_after_the_approval() -> Result<()
         Ok(())
     };
 
-    let (folder, base) = (tempfile::tempdir()?, free_base_port(1)?);
+    let folder = tempfile::tempdir()?;
+    let base = free_base_port(1)?;
     let options = [format!("--listen=127.0.0.1:{}", base + 1), "--name=127.0.0.1".to_owned()];
     let made: Value = serde_json::from_slice(&command(&None, &folder, "init").args(options).output()?.stdout)?;
-    let (address, code) = (made["address"].as_str().context("no address")?, made["code"].as_str().context("no code")?);
+    let address = made["address"].as_str().context("no address")?;
+    let code = made["code"].as_str().context("no code")?;
     let edge = Edge { process: run(&None, &folder)?, host: None, folder, https: base + 3, sftp: base + 2 };
     let listens = async || Ok(std::net::TcpStream::connect(address).ok());
     wait_until("the Edge listens", DEADLINE, listens).await?;

@@ -138,8 +138,8 @@ impl Partner {
         self.upload("test-file", "pay.csv").await?;
         browser.reads("#test-file [role=status]", "/in/pay.csv").await?;
         self.looks_right("test-file").await?;
-        let (transfers, account) =
-            (self.scene.transfers(0, "nordwind").await?, self.scene.run("account show nordwind").await?);
+        let transfers = self.scene.transfers(0, "nordwind").await?;
+        let account = self.scene.run("account show nordwind").await?;
         ensure!(
             transfers.len() == 1 && transfers[0].steps.is_empty(),
             "a test file has started a route: {transfers:?}"

@@ -30,7 +30,8 @@ async fn an_edge_is_configured_from_the_command_line() -> Result<()> {
     scene.partner(ACCOUNT, &[]).await?;
     let mut edge = Edge::start(&scene, "edge1").await?;
     let port = edge.sftp;
-    let (mut banned, _bystander) = (ssh(port, 10).await?, ssh(port, 11).await?);
+    let mut banned = ssh(port, 10).await?;
+    let _bystander = ssh(port, 11).await?;
     change(&scene, &["ban", "edge1", "127.0.0.10"]).await?;
     timeout(DEADLINE / 4, banned.read_to_end(&mut Vec::new())).await.context("the connection stays open")??;
     change(&scene, &["set", "edge1", "--allow", "127.0.0.8/29"]).await?;

@@ -90,8 +90,8 @@ impl Edge {
             host.as_ref().map_or(std::net::Ipv4Addr::LOCALHOST, |(network, number)| network.address((*number).into()));
         let options = [format!("--listen={ip}:{nodes}"), format!("--name={ip}")];
         let made: Value = serde_json::from_slice(&command(&host, &folder, "init").args(options).output()?.stdout)?;
-        let (address, code) =
-            (made["address"].as_str().context("no address")?, made["code"].as_str().context("no code")?);
+        let address = made["address"].as_str().context("no address")?;
+        let code = made["code"].as_str().context("no code")?;
         let edge = Self { process: run(&host, &folder)?, host, folder, https, sftp };
         let ports = [format!("--port={https}=https"), format!("--port={sftp}=sftp")];
         let arguments = ["edge", "add", name, address, code, &ports[0], &ports[1]];
@@ -200,7 +200,8 @@ async fn idle_clients_use_little_memory_and_block_no_other_clients() -> Result<(
     for name in ["edge1", "edge2"] {
         let edge = Edge::start(&scene, name).await?;
         management::change(&scene, &["set", name, "--connections-per-address", &limit]).await?;
-        let (before, root) = (edge.resident_bytes()?, env!("CARGO_MANIFEST_DIR"));
+        let before = edge.resident_bytes()?;
+        let root = env!("CARGO_MANIFEST_DIR");
         let mut python = tokio::process::Command::new(format!("{root}/target/tools/sftp-clients/python/bin/python"));
         python.arg(format!("{root}/tests/cluster/sftp/clients/partner.py")).arg("idle");
         python.env("ACCOUNT", ACCOUNT).env("ANSWER", PASSWORD);

@@ -35,7 +35,8 @@ struct PartnerServers {
 
 impl PartnerServers {
     async fn start(zones: &Zones) -> Result<Self> {
-        let (address, moto) = (zones.address(PARTNER), Moto::start().await?);
+        let address = zones.address(PARTNER);
+        let moto = Moto::start().await?;
         let sshd = Sshd::start(&format!("ListenAddress {address}:{SFTP_PORT}")).await?;
         let bucket =
             format!("auth_basic off; proxy_pass http://127.0.0.1:{}; proxy_set_header Host $http_host;", moto.port);
@@ -45,11 +46,13 @@ impl PartnerServers {
     }
 
     async fn add_sites(&self, scene: &Scene) -> Result<()> {
-        let (https, pinned) =
-            (format!("https://{PARTNER_NAME}:{HTTPS_PORT}"), Fingerprint::of(self.nginx.certificate.der()));
+        let https = format!("https://{PARTNER_NAME}:{HTTPS_PORT}");
+        let pinned = Fingerprint::of(self.nginx.certificate.der());
         let sftp = format!("sftp://{PARTNER_NAME}:{SFTP_PORT} user={} host_keys={}", Sshd::USER, self.sshd.fingerprint);
         let certificate = CertificateDer::from_pem_file(self.vsftpd.folder.path().join("server.pem"))?;
-        let (port, user, pin) = (self.vsftpd.port, Vsftpd::USER, Fingerprint::of(&certificate));
+        let port = self.vsftpd.port;
+        let user = Vsftpd::USER;
+        let pin = Fingerprint::of(&certificate);
         for (name, server, secret) in [
             ("sftp", sftp, Sshd::PASSWORD),
             ("ftps", format!("ftpes://{PARTNER_NAME}:{port} user={user} certificates={pin}"), Vsftpd::PASSWORD),
@@ -79,7 +82,8 @@ impl PartnerServers {
 
 /// Lets each node open connections only to the nodes and to the Edges' port for nodes, and counts its attempts to reach the partner.
 async fn close_the_way_out(zones: &Zones) -> Result<()> {
-    let (nodes, edges) = (INSIDE.map(|host| zones.address(host)), DMZ.map(|host| zones.address(host)));
+    let nodes = INSIDE.map(|host| zones.address(host));
+    let edges = DMZ.map(|host| zones.address(host));
     let rules = [
         "oifname lo accept".to_owned(),
         "tcp flags & (syn | ack) != syn accept".to_owned(),
@@ -102,7 +106,8 @@ async fn has_dialled_the_partner(zones: &Zones, host: u16) -> Result<bool> {
 
 /// Replaces `/etc/hosts` in the private mount namespace that `ip netns exec` has given the Edge.
 async fn teach_name(zones: &Zones, edge: &Edge) -> Result<()> {
-    let (hosts, process) = (edge.folder.path().join("hosts"), edge.process.id().to_string());
+    let hosts = edge.folder.path().join("hosts");
+    let process = edge.process.id().to_string();
     let is_private = std::fs::read_link(format!("/proc/{process}/ns/mnt"))? != std::fs::read_link("/proc/self/ns/mnt")?;
     ensure!(is_private, "the Edge shares the mounts of this machine");
     std::fs::write(&hosts, format!("{} {PARTNER_NAME}\n", zones.address(PARTNER)))?;

@@ -27,7 +27,8 @@ async fn a_restored_cluster_must_take_over_an_edge_to_use_it() -> Result<()> {
     let mut edge = Edge::start(&first, "edge1").await?;
     let (second, report) = Backup::of(&first).await?.restore(&[], &[]).await?;
     assert_eq!(report["edges"][0], "edge1");
-    let (first_id, second_id) = (first.status_of(0).await?.id, second.status_of(0).await?.id);
+    let first_id = first.status_of(0).await?.id;
+    let second_id = second.status_of(0).await?.id;
     second.shows("edge list", &format!("it serves the cluster {first_id}")).await?;
     first.shows("edge list", &second_id).await?;
     let config = first.cluster.nodes[0].config_file().display().to_string();
@@ -63,7 +64,8 @@ async fn a_stopped_copy_does_not_dial_the_edge() -> Result<()> {
     let first = Scene::start(1).await?;
     first.partner(ACCOUNT, &[]).await?;
     let edge = Edge::start(&first, "edge1").await?;
-    let (backup, row) = (Backup::of(&first).await?, first.run("integration show edge1").await?);
+    let backup = Backup::of(&first).await?;
+    let row = first.run("integration show edge1").await?;
     let port = row["urls"][0].as_str().and_then(|url| url.rsplit(':').next()).context("no address")?.parse()?;
     drop((first, edge));
     let port = CountingPort::open(port)?;

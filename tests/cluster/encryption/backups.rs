@@ -14,7 +14,8 @@ use crate::storage_reports::{restore, start};
 
 #[tokio::test]
 async fn an_archive_without_a_password_warns_and_is_refused_with_an_outside_root_key() -> Result<()> {
-    let (mut scene, folder) = (Scene::start(1).await?, tempfile::tempdir()?);
+    let mut scene = Scene::start(1).await?;
+    let folder = tempfile::tempdir()?;
     Layout::use_root_keys(&scene.cluster.dir)?;
     let protected = scene.cluster.add_node().await?;
     let [first, second] = ["first", "second"].map(|name| folder.path().join(name).display().to_string());
@@ -31,7 +32,8 @@ async fn an_archive_without_a_password_warns_and_is_refused_with_an_outside_root
 
 #[tokio::test]
 async fn a_backup_folder_spans_conversions_and_converted_contents_are_recovered() -> Result<()> {
-    let (mut scene, folder) = (Scene::start_unencrypted(1).await?, tempfile::tempdir()?);
+    let mut scene = Scene::start_unencrypted(1).await?;
+    let folder = tempfile::tempdir()?;
     scene.partner("alice", &[]).await?;
     for length in LENGTHS {
         scene.upload_marked(0, "file", length).await?;
@@ -47,8 +49,8 @@ async fn a_backup_folder_spans_conversions_and_converted_contents_are_recovered(
 
     // A missing blob is reported by its id on disk.
     scene.cluster.nodes[0].kill()?;
-    let (large, attempt) =
-        (crate::large_blobs::large_files(&scene.cluster.nodes[0].dir)?, Attempt::prepare(&mut scene)?);
+    let large = crate::large_blobs::large_files(&scene.cluster.nodes[0].dir)?;
+    let attempt = Attempt::prepare(&mut scene)?;
     let blob = large.into_iter().next().context("no large blob")?;
     let aside = scene.cluster.dir.join("aside");
     std::fs::rename(&blob, &aside)?;
@@ -79,7 +81,8 @@ async fn a_backup_folder_spans_conversions_and_converted_contents_are_recovered(
 
 #[tokio::test]
 async fn a_backup_survives_a_retirement_and_a_new_cluster_secret() -> Result<()> {
-    let (mut scene, folder) = (Scene::start(1).await?, tempfile::tempdir()?);
+    let mut scene = Scene::start(1).await?;
+    let folder = tempfile::tempdir()?;
     scene.partner("alice", &[]).await?;
     for way in ["first", "second"] {
         scene.upload_marked(0, way, LONG_BYTES).await?;

@@ -104,7 +104,8 @@ async fn keys_rotate_and_retire_during_transfers_in_a_cluster_with_a_witness() -
 
     let name = format!("running-{}", LENGTHS[2]);
     let mut first = marked(&name, LENGTHS[2]);
-    let (rest, (resume, resumed)) = (first.split_off(LENGTHS[2] - 100), oneshot::channel());
+    let rest = first.split_off(LENGTHS[2] - 100);
+    let (resume, resumed) = oneshot::channel();
     let rest = stream::once(async move { resumed.await.map(|()| rest).map_err(Error::other) });
     let body = Body::wrap_stream(stream::iter([Ok(first)]).chain(Box::pin(rest)));
     let upload =
@@ -151,7 +152,8 @@ async fn switching_on_is_not_finished_while_a_clear_upload_runs() -> Result<()> 
     scene.partner("alice", &[]).await?;
     let name = format!("running-{LONG_BYTES}");
     let mut first = marked(&name, LONG_BYTES);
-    let (rest, (resume, resumed)) = (first.split_off(LONG_BYTES - 100), oneshot::channel());
+    let rest = first.split_off(LONG_BYTES - 100);
+    let (resume, resumed) = oneshot::channel();
     let rest = stream::once(async move { resumed.await.map(|()| rest).map_err(Error::other) });
     let body = Body::wrap_stream(stream::iter([Ok(first)]).chain(Box::pin(rest)));
     let request = scene.cluster.client().put(scene.file_url(0, &name)).basic_auth("alice", Some(PASSWORD));

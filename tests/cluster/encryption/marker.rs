@@ -20,7 +20,8 @@ const WAYS: [&str; 8] = ["https", "webdav", "tus", "parts", "sftp", "ftps", "fet
 /// Sends a file of this length in one way. `work` is a folder for the clients.
 async fn send(scene: &Scene, moto: &Moto, work: &Path, way: &str, length: usize) -> Result<()> {
     let name = format!("{way}-{length}");
-    let (body, node) = (marked(&name, length), &scene.cluster.nodes[0]);
+    let body = marked(&name, length);
+    let node = &scene.cluster.nodes[0];
     std::fs::write(work.join(&name), &body)?;
     let curl = format!("curl -sS --insecure --user alice:{PASSWORD} -T {name}");
     match way {
@@ -57,7 +58,8 @@ async fn send(scene: &Scene, moto: &Moto, work: &Path, way: &str, length: usize)
 
 /// Sends the marker in all ways, kills a node, and makes a backup. Returns a folder with the archive and the objects of the bucket.
 async fn store_marker(scene: &mut Scene, moto: &Moto) -> Result<TempDir> {
-    let (work, found) = (tempfile::tempdir()?, tempfile::tempdir()?);
+    let work = tempfile::tempdir()?;
+    let found = tempfile::tempdir()?;
     scene.partner("alice", &["when names=*.gz", "decompress"]).await?;
     scene.add_bucket(moto).await?;
     for (way, length) in WAYS.into_iter().flat_map(|way| LENGTHS.map(|length| (way, length))) {

@@ -69,7 +69,8 @@ impl Shell {
     async fn check(&mut self, example: &Example) -> Result<()> {
         self.commands_run += 1;
         let name = format!("{:04}", self.commands_run);
-        let (command, file) = (example.command.replace(PAGE_PORTS, &self.ports), format!("\"$OUTPUTS\"/{name}"));
+        let command = example.command.replace(PAGE_PORTS, &self.ports);
+        let file = format!("\"$OUTPUTS\"/{name}");
         self.send(&format!("{{\n{command}\n}} < /dev/null > {file}.out 2> {file}.err; echo $? > {file}.status"))?;
         let folder = self.folder.path();
         let read = |ending: &str| std::fs::read_to_string(folder.join(format!("{name}.{ending}")));
@@ -78,7 +79,8 @@ impl Shell {
             Ok(status.strip_suffix('\n').map(str::to_owned))
         })
         .await?;
-        let (shown, printed) = (&example.output, read("out")?);
+        let shown = &example.output;
+        let printed = read("out")?;
         let with_errors = format!("{printed}{}", read("err")?);
         ensure!(status == example.exit_code(), "`{command}` ended with {status}:\n{with_errors}");
         // Pages leave out progress meters, but may show an error.

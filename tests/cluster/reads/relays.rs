@@ -51,17 +51,22 @@ impl Relays {
     /// Restarts the nodes on other ports, and takes over the ports that they advertise.
     pub(super) async fn insert(cluster: &mut LocalCluster) -> Result<Self> {
         cluster.stop().await?;
-        let (mut ports, mut process_ids) = (Vec::new(), Vec::new());
+        let mut ports = Vec::new();
+        let mut process_ids = Vec::new();
         for index in 0..cluster.nodes.len() {
-            let (advertised, inner) = (cluster.nodes[index].ports.cluster, free_port()?);
+            let advertised = cluster.nodes[index].ports.cluster;
+            let inner = free_port()?;
             let address = |name: &str, port| (format!("FLOTILLA_CLUSTER__{name}"), format!("127.0.0.1:{port}"));
             cluster.start_node_with(index, &[address("LISTEN", inner), address("ADVERTISE", advertised)])?;
             ports.push((TcpListener::bind(("127.0.0.1", advertised)).await?, inner));
             process_ids.push(cluster.nodes[index].process_id().context("the node has not started")?);
         }
-        let (stall, mut listeners, process_ids) = (watch::Sender::new(None), JoinSet::new(), Arc::from(process_ids));
+        let stall = watch::Sender::new(None);
+        let mut listeners = JoinSet::new();
+        let process_ids = Arc::from(process_ids);
         for (server, (listener, inner)) in ports.into_iter().enumerate() {
-            let (process_ids, stall) = (Arc::clone(&process_ids), stall.subscribe());
+            let process_ids = Arc::clone(&process_ids);
+            let stall = stall.subscribe();
             listeners.spawn(async move {
                 let mut connections = JoinSet::new();
                 while let Ok((near, _)) = listener.accept().await {
@@ -88,7 +93,8 @@ async fn relay(near: TcpStream, server: usize, port: u16, process_ids: Arc<[u32]
         .context("no node has connected")?;
     let far = TcpStream::connect(("127.0.0.1", port)).await?;
     near.set_nodelay(true).and(far.set_nodelay(true))?;
-    let ((from_client, to_client), (from_server, to_server)) = (near.into_split(), far.into_split());
+    let (from_client, to_client) = near.into_split();
+    let (from_server, to_server) = far.into_split();
     let flow = |is_response| Flow { client, server, is_response };
     tokio::try_join!(
         copy(from_client, to_server, flow(false), stall.clone()),
@@ -114,7 +120,9 @@ async fn copy(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, flow: Flow, mut s
 
 /// The index of the process that has connected from one port to the other. All nodes have the same address.
 fn owner(from: u16, to: u16, process_ids: &[u32]) -> Option<usize> {
-    let (sockets, from, to) = (fs::read_to_string("/proc/net/tcp").ok()?, format!(":{from:04X}"), format!(":{to:04X}"));
+    let sockets = fs::read_to_string("/proc/net/tcp").ok()?;
+    let from = format!(":{from:04X}");
+    let to = format!(":{to:04X}");
     let mut rows = sockets.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
     let socket = format!("socket:[{}]", rows.find(|row| row[1].ends_with(&from) && row[2].ends_with(&to))?[9]);
     process_ids.iter().position(|id| {

@@ -19,7 +19,8 @@ const DMZ: u16 = 4;
 
 /// Alice's files, as the site behind the Edge lists them.
 fn list_through_edge(network: &Namespaces) -> Result<String> {
-    let (url, user) = (format!("https://{}/files/", network.address(DMZ.into())), format!("alice:{PASSWORD}"));
+    let url = format!("https://{}/files/", network.address(DMZ.into()));
+    let user = format!("alice:{PASSWORD}");
     let output =
         Command::new("curl").args(["-sSfk", "--noproxy", "*", "--max-time", "20", "-u", &user, &url]).output()?;
     ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -44,7 +45,8 @@ async fn an_old_site_that_still_runs_loses_the_edge_and_stops_when_one_node_is_r
     edge_lists(&network, "of-old-site").await?;
 
     run_on(&scene, RESERVE, "reserve promote --force --yes").await?;
-    let (mut session, mut banner) = (TcpStream::connect((network.address(DMZ.into()), 22))?, [0; 7]);
+    let mut session = TcpStream::connect((network.address(DMZ.into()), 22))?;
+    let mut banner = [0; 7];
     session.set_read_timeout(Some(Duration::from_secs(20)))?;
     session.read_exact(&mut banner)?;
     start_promoted(&mut scene, RESERVE).await?;

@@ -33,7 +33,8 @@ async fn a_reserve_keeps_old_and_new_contents_and_erases_deleted_ones() -> Resul
     ensure!(answer.status() == StatusCode::NO_CONTENT, "{}", answer.text().await?);
     assert_eq!(caught_up(&scene).await?.missing_files, 0);
 
-    let (main, own) = (scene.node_status(0).await?, scene.node_status(RESERVE).await?);
+    let main = scene.node_status(0).await?;
+    let own = scene.node_status(RESERVE).await?;
     let bytes = 2 * LENGTHS.iter().sum::<usize>() + 100_000;
     assert_eq!((own.files.blobs, own.files.bytes), (9, bytes as u64));
     assert_eq!((main.consensus.voters.len(), own.consensus.role, own.gmp.claimed_total), (2, NodeRole::Learner, 0));

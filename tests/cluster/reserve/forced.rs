@@ -19,8 +19,8 @@ fn doctor(scene: &Scene) -> Result<String> {
 
 #[tokio::test]
 async fn a_forced_promotion_names_its_losses_and_the_old_site_gives_them_back() -> Result<()> {
-    let (mut scene, receiver) =
-        (Scene::start_with_root_keys(2).await?, Receiver::start(0, Behaviour::Answer("200 OK"))?);
+    let mut scene = Scene::start_with_root_keys(2).await?;
+    let receiver = Receiver::start(0, Behaviour::Answer("200 OK"))?;
     scene.partner("alice", &[]).await?;
     add_reserve(&mut scene).await?;
     scene.upload(0, "alice", "safe", contents(500_000)).await?;

@@ -26,7 +26,8 @@ async fn until_refused(scene: &Scene, index: usize) -> Result<()> {
 
 #[tokio::test]
 async fn a_hand_over_refuses_changes_and_waits_for_a_running_step() -> Result<()> {
-    let (commands, marks) = (tempfile::tempdir()?, tempfile::tempdir()?);
+    let commands = tempfile::tempdir()?;
+    let marks = tempfile::tempdir()?;
     std::os::unix::fs::symlink("/bin/sh", commands.path().join("sh"))?;
     let variable = ("FLOTILLA_NODE__COMMANDS_DIR".to_owned(), commands.path().display().to_string());
     let scene = with_reserve(&[variable]).await?;
@@ -94,7 +95,8 @@ async fn a_closed_site_stays_closed_until_the_reserve_confirms_a_cancellation() 
 async fn a_hand_over_to_one_of_two_reserves_does_not_wait_for_the_other() -> Result<()> {
     let mut scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
-    let (first, second) = (add_reserve(&mut scene).await?, add_reserve(&mut scene).await?);
+    let first = add_reserve(&mut scene).await?;
+    let second = add_reserve(&mut scene).await?;
     scene.cluster.nodes[first].kill()?;
     scene.upload(0, "alice", "first", vec![1; 400_000]).await?;
     assert!(scene.refusal("reserve hand-over").await?.contains("several reserves"));

@@ -28,10 +28,12 @@ async fn rename(scene: &Scene, account: &str, from: &str, to: &str) -> Result<()
 
 /// Runs a command at the new site with an administrator's password, and returns its exit code and JSON.
 fn run_as(scene: &Scene, user: &str, words: &[&str]) -> Result<(Option<i32>, Value)> {
-    let (node, password) = (&scene.cluster.nodes[NEW], tempfile::NamedTempFile::new()?);
+    let node = &scene.cluster.nodes[NEW];
+    let password = tempfile::NamedTempFile::new()?;
     std::fs::write(password.path(), ADAS_PASSWORD)?;
-    let (url, ca, password) =
-        (node.admin_url(), node.authority_file().display().to_string(), password.path().display().to_string());
+    let url = node.admin_url();
+    let ca = node.authority_file().display().to_string();
+    let password = password.path().display().to_string();
     let output = flotilla(
         &[words, &["--json", "--url", &url, "--ca", &ca, "--user", user, "--password-file", &password]].concat(),
     )?;
@@ -65,7 +67,8 @@ async fn work_without_the_reserve(scene: &Scene, receiver: &Receiver, bank: &Pat
 
 #[tokio::test]
 async fn one_command_brings_the_late_files_back_and_repeats_no_delivery() -> Result<()> {
-    let (bank, receiver) = (tempfile::tempdir()?, Receiver::start(0, Behaviour::Answer("200 OK"))?);
+    let bank = tempfile::tempdir()?;
+    let receiver = Receiver::start(0, Behaviour::Answer("200 OK"))?;
     let mut scene =
         Scene::start_with(1, &[("FLOTILLA_NODE__SITES_DIR".to_owned(), bank.path().display().to_string())]).await?;
     for (name, role) in [(ADA, "administrator"), ("bob", "administrator"), ("olga", "operator")] {

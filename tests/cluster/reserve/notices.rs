@@ -32,7 +32,8 @@ async fn request_to(scene: &Scene, index: usize) -> Result<Vec<u8>> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, scene.cluster.nodes[index].ports.cluster))?;
     listener.set_nonblocking(true)?;
     wait_until("a notice arrives", DEADLINE, async || {
-        let (mut stream, mut request) = (listener.accept()?.0, Vec::new());
+        let mut stream = listener.accept()?.0;
+        let mut request = Vec::new();
         stream.set_read_timeout(Some(DEADLINE))?;
         // The sender closes the connection when it gets no answer.
         stream.read_to_end(&mut request)?;

@@ -18,7 +18,8 @@ async fn the_new_site_reads_and_deletes_the_objects_of_the_old_one() -> Result<(
     scene.upload(0, "alice", "old", contents(200_000)).await?;
     scene.run("integration set store cold site=s3 larger_than=100kB keep_local=0s").await?;
     scene.shows("integration show cold", "only there: 1").await?;
-    let (old_objects, reserve) = (object_keys(&scene, &moto).await?, add_reserve(&mut scene).await?);
+    let old_objects = object_keys(&scene, &moto).await?;
+    let reserve = add_reserve(&mut scene).await?;
     scene.run("reserve hand-over --wait 60s").await?;
     scene.cluster.nodes[reserve].kill()?;
     let promoted = run_on(&scene, reserve, "reserve promote").await?;

@@ -52,7 +52,8 @@ async fn damage_large_copies(scene: &Scene, reserve: usize) -> Result<()> {
     })
     .await?;
     for copy in copies {
-        let (file, mut byte) = (std::fs::File::options().read(true).write(true).open(copy)?, [0_u8]);
+        let file = std::fs::File::options().read(true).write(true).open(copy)?;
+        let mut byte = [0_u8];
         file.read_exact_at(&mut byte, 0)?;
         file.write_all_at(&[!byte[0]], 0)?;
         file.sync_all()?;
@@ -80,8 +81,8 @@ async fn runs_of_schedule(scene: &Scene, index: usize) -> Result<u64> {
 
 #[tokio::test]
 async fn a_planned_switch_there_and_back_loses_nothing_and_repeats_nothing() -> Result<()> {
-    let (mut scene, receiver) =
-        (Scene::start_with_root_keys(1).await?, Receiver::start(0, Behaviour::Answer("200 OK"))?);
+    let mut scene = Scene::start_with_root_keys(1).await?;
+    let receiver = Receiver::start(0, Behaviour::Answer("200 OK"))?;
     scene.partner("alice", &[&format!("webhook={}", receiver.url)]).await?;
     scene.partner("bob", &[]).await?;
     let reserve = add_reserve(&mut scene).await?;
@@ -91,7 +92,8 @@ async fn a_planned_switch_there_and_back_loses_nothing_and_repeats_nothing() -> 
     scene.run("tm stop 1").await?;
     let pending = scene.upload(0, "alice", "large", contents(700_000)).await?;
     scene.run("schedule set bob tidy --every 1s --step 'select folder=old' --step delete").await?;
-    let (whole, upload) = (contents(2 * PART_BYTES), begin(&scene, 0, 2 * PART_BYTES).await?);
+    let whole = contents(2 * PART_BYTES);
+    let upload = begin(&scene, 0, 2 * PART_BYTES).await?;
     part(&scene, 0, &upload, 0).body(whole[..PART_BYTES].to_vec()).send().await?.error_for_status()?;
     let host_keys = scene.shows("host-key list", "SHA256:").await?;
 

@@ -14,7 +14,8 @@ use crate::restored_copy::{CountingPort, loops_have_looked, production};
 
 /// The command line of a rehearsal with the folder of one node and the ports of another.
 fn rehearsal(scene: &Scene, dir: usize, ports: usize) -> String {
-    let (dir, ports) = (scene.cluster.nodes[dir].dir.display(), scene.cluster.nodes[ports].ports);
+    let dir = scene.cluster.nodes[dir].dir.display();
+    let ports = scene.cluster.nodes[ports].ports;
     let ports =
         format!("--cluster-port {} --admin-port {} --transfer-port {}", ports.cluster, ports.admin, ports.transfer);
     format!("reserve rehearse --dir {dir} --name 127.0.0.1 --bind 127.0.0.1 {ports}")
@@ -22,8 +23,8 @@ fn rehearsal(scene: &Scene, dir: usize, ports: usize) -> String {
 
 #[tokio::test]
 async fn a_rehearsal_reports_the_losses_and_leaves_production_alone() -> Result<()> {
-    let (mut scene, receiver) =
-        (Scene::start_with_root_keys(1).await?, Receiver::start(0, Behaviour::Answer("200 OK"))?);
+    let mut scene = Scene::start_with_root_keys(1).await?;
+    let receiver = Receiver::start(0, Behaviour::Answer("200 OK"))?;
     scene.partner("alice", &[]).await?;
     scene.partner("bob", &[&format!("webhook={}", receiver.url)]).await?;
     let reserve = add_reserve(&mut scene).await?;

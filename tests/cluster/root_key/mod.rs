@@ -92,7 +92,8 @@ async fn a_running_cluster_needs_no_root_key_and_a_start_needs_the_right_one() -
     scene.partner("alice", &[]).await?;
     scene.upload(0, "alice", "order", b"an order".to_vec()).await?;
     let key = Layout::root_key_file(&scene.cluster.nodes[1].dir).context("no key file")?;
-    let (right, config) = (fs::read(&key)?, scene.cluster.nodes[1].config_file());
+    let right = fs::read(&key)?;
+    let config = scene.cluster.nodes[1].config_file();
     fs::remove_file(&key)?;
     assert_eq!(doctor(&scene, 1).await?, [FindingLevel::Ok, FindingLevel::Warning, FindingLevel::Ok]);
     scene.cluster.command(1, &["taeh", "rotate"]).await?;
@@ -135,8 +136,10 @@ async fn with_token_from(node: &LocalNode, address: Ipv4Addr) -> Result<StatusCo
 #[tokio::test]
 async fn an_existing_node_gets_a_root_key_changes_its_source_and_gives_it_up() -> Result<()> {
     let mut scene = Scene::start(1).await?;
-    let (keys, other_host) = (tempfile::tempdir()?, Ipv4Addr::new(127, 0, 0, 9));
-    let (dir, config) = (scene.cluster.nodes[0].dir.clone(), scene.cluster.nodes[0].config_file());
+    let keys = tempfile::tempdir()?;
+    let other_host = Ipv4Addr::new(127, 0, 0, 9);
+    let dir = scene.cluster.nodes[0].dir.clone();
+    let config = scene.cluster.nodes[0].config_file();
     let original = (fs::read_to_string(dir.join("pki/taeh"))?, fs::read_to_string(&config)?);
     assert_eq!(doctor(&scene, 0).await?, [FindingLevel::Warning]);
     assert_eq!(with_token_from(&scene.cluster.nodes[0], other_host).await?, StatusCode::OK);
@@ -179,7 +182,8 @@ async fn restore_and_recover_give_the_new_node_a_root_key_of_its_own() -> Result
     let mut scene = Scene::start_with_root_keys(1).await?;
     scene.partner("alice", &[]).await?;
     scene.upload(0, "alice", "order", vec![7; 100_000]).await?;
-    let (place, dir) = (tempfile::tempdir()?, scene.cluster.nodes[0].dir.clone());
+    let place = tempfile::tempdir()?;
+    let dir = scene.cluster.nodes[0].dir.clone();
     let [archive, password, survivor] = ["archive", "password", "survivor"].map(|name| place.path().join(name));
     write_private(&password, b"a long password for the archive\n")?;
     let with_password = ["--archive-password-file", text(&password)];

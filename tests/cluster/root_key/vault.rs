@@ -26,8 +26,11 @@ fn options(vault: &Vault, token: &Path) -> Vec<String> {
 
 #[tokio::test]
 async fn vault_is_needed_only_at_the_start_and_its_key_can_be_rotated() -> Result<()> {
-    let (mut vault, mut scene, place) = (Vault::start().await?, Scene::start(1).await?, tempfile::tempdir()?);
-    let (token, config) = (place.path().join("token"), scene.cluster.nodes[0].config_file());
+    let mut vault = Vault::start().await?;
+    let mut scene = Scene::start(1).await?;
+    let place = tempfile::tempdir()?;
+    let token = place.path().join("token");
+    let config = scene.cluster.nodes[0].config_file();
     let options = options(&vault, &token);
     let options: Vec<&str> = options.iter().map(String::as_str).collect();
     let set = [&["root-key", "set", "--config", text(&config)], &options[..]].concat();

@@ -79,7 +79,8 @@ impl Server {
         let url = format!("{}/api/v2.0/{resource}", self.node().admin_url());
         let request = self.http.request(method, url).bearer_auth(&self.token);
         let response = if body.is_null() { request } else { request.json(&body) }.send().await?;
-        let (status, text) = (response.status(), response.text().await?);
+        let status = response.status();
+        let text = response.text().await?;
         ensure!(status.is_success(), "{resource} with {body}: {status} {text}");
         Ok(if text.is_empty() { Value::Null } else { serde_json::from_str(&text)? })
     }

@@ -238,7 +238,8 @@ impl<'a> LimitCell<'a> {
         verb: &str,
         action: &Action,
     ) -> Result<(), String> {
-        let (start, flow) = (Instant::now(), Flow::quick(self.file_bytes()));
+        let start = Instant::now();
+        let flow = Flow::quick(self.file_bytes());
         let mut outcome = visitor.perform(verb, action, &flow).await;
         if verdict == Verdict::Slowed && outcome.is_ok() {
             outcome = visitor.perform(verb, action, &flow).await;

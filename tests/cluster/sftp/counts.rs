@@ -28,7 +28,8 @@ async fn cost_of(workdir: &PartnerFolder, node: usize, commands: &str) -> Result
     for number in 0..FILES {
         writeln!(batch, "{}", commands.replace('N', &number.to_string()))?;
     }
-    let (begun, before) = (Instant::now(), counts(workdir, node).await?);
+    let begun = Instant::now();
+    let before = counts(workdir, node).await?;
     workdir.sftp(node, &batch).await?;
     workdir.scene.drained(node).await?;
     let after = counts(workdir, node).await?;

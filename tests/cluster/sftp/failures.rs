@@ -44,7 +44,8 @@ async fn uploads_resume_on_another_node_after_their_node_is_killed() -> Result<(
         assert!(!child.wait().await?.success(), "no receipt for half a file");
     }
     for number in 0..count {
-        let (name, index) = (format!("{number}.bin"), 1 + number % 2);
+        let name = format!("{number}.bin");
+        let index = 1 + number % 2;
         assert_eq!(workdir.scene.get(index, ACCOUNT, &name).await?.0, StatusCode::NOT_FOUND);
         let kept = workdir.size_of(index, &name).await?;
         assert!(kept > Some(MIB as u64), "{kept:?} bytes of {name} are left");

@@ -35,7 +35,8 @@ async fn declared_folders_exist_and_refuse_other_names_over_every_protocol() -> 
         assert!(answer.0 == status && answer.1.contains(text), "{method} {path}: {answer:?}");
     }
 
-    let (url, user) = (format!("ftp://{}", cluster.nodes[0].ftps_address()), format!("{ACCOUNT}:{PASSWORD}"));
+    let url = format!("ftp://{}", cluster.nodes[0].ftps_address());
+    let user = format!("{ACCOUNT}:{PASSWORD}");
     let ftps = async |path: &str, arguments: &[&str]| {
         let url = format!("{url}/{path}");
         workdir.run("curl", &[&["-sSvk", "--ssl-reqd", "-u", &user, &url], arguments].concat(), "").await

@@ -63,8 +63,8 @@ async fn an_old_jsch_logs_in_and_resumes() -> Result<()> {
 #[tokio::test]
 async fn commons_vfs_and_mina_work_with_their_defaults() -> Result<()> {
     let workdir = PartnerFolder::start(1).await?;
-    let (vfs, gradle) =
-        (format!("{ALL_TOOLS}/commons-vfs/usr/share/java"), format!("{ALL_TOOLS}/mina/conda/share/gradle-9.2.0/lib"));
+    let vfs = format!("{ALL_TOOLS}/commons-vfs/usr/share/java");
+    let gradle = format!("{ALL_TOOLS}/mina/conda/share/gradle-9.2.0/lib");
     let libraries = [
         "/usr/share/java/jsch.jar".to_owned(),
         format!("{vfs}/commons-vfs2.jar:{vfs}/commons-logging.jar:{gradle}/slf4j-api-2.0.17.jar"),
@@ -82,11 +82,13 @@ async fn commons_vfs_and_mina_work_with_their_defaults() -> Result<()> {
 async fn the_drivers_of_fsspec_work_over_every_protocol() -> Result<()> {
     let workdir = PartnerFolder::start(1).await?;
     let node = &workdir.scene.cluster.nodes[0];
-    let (url, ftps, authority) =
-        (node.transfer_url(), node.ftps_address(), node.authority_file().display().to_string());
+    let url = node.transfer_url();
+    let ftps = node.ftps_address();
+    let authority = node.authority_file().display().to_string();
     let ftps_port = ftps.rsplit(':').next().context("no port")?;
     let environment = [("URL", url.as_str()), ("FTPS_PORT", ftps_port), ("AUTHORITY", authority.as_str())];
-    let (python, drivers) = (PartnerFolder::python_program("python"), ["sftp", "sshfs", "ftps", "webdav", "http"]);
+    let python = PartnerFolder::python_program("python");
+    let drivers = ["sftp", "sshfs", "ftps", "webdav", "http"];
     workdir.script_with(&python, "drivers.py", &drivers, &environment).await?;
     // Over FTPS, each block is an upload of its own. Only the last one is processed.
     workdir.scene.drained(0).await?;

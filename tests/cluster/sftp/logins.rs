@@ -42,7 +42,8 @@ async fn new_key(workdir: &PartnerFolder, key: &str) -> Result<String> {
 
 /// Whether a client with these keys and no password can log in.
 async fn enters(workdir: &PartnerFolder, name: &str, keys: &[&str]) -> Result<bool> {
-    let (port, target) = (workdir.port(0), format!("{name}@127.0.0.1"));
+    let port = workdir.port(0);
+    let target = format!("{name}@127.0.0.1");
     let mut arguments = vec!["-oUserKnownHostsFile=known_hosts", "-oIdentitiesOnly=yes", "-P", &port, "-b", "-"];
     arguments.extend(keys.iter().flat_map(|key| ["-i", *key]));
     arguments.push(&target);
@@ -54,8 +55,9 @@ async fn refused_keys_are_recorded_only_if_the_login_fails() -> Result<()> {
     let workdir = PartnerFolder::start(1).await?;
     let command = async |arguments: &[&str]| workdir.scene.cluster.command(0, arguments).await;
     let right = fingerprint(&workdir, "key").await?;
-    let (first, second, third) =
-        (new_key(&workdir, "a").await?, new_key(&workdir, "b").await?, new_key(&workdir, "c").await?);
+    let first = new_key(&workdir, "a").await?;
+    let second = new_key(&workdir, "b").await?;
+    let third = new_key(&workdir, "c").await?;
     assert!(enters(&workdir, ACCOUNT, &["a", "b", "c", "key"]).await?);
     assert!(!enters(&workdir, ACCOUNT, &["a", "b"]).await?);
     assert!(!enters(&workdir, "nobody", &["key"]).await?);

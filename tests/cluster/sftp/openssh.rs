@@ -23,7 +23,8 @@ async fn openssh_clients_transfer_both_ways_and_resume_on_another_node() -> Resu
     // Overwrite a larger file with a smaller one, the way `scp` writes it.
     let small = workdir.file("small.bin", 1000)?;
     let mut arguments = workdir.options();
-    let (port, target) = (workdir.port(2), format!("{ACCOUNT}@127.0.0.1:in/large.bin"));
+    let port = workdir.port(2);
+    let target = format!("{ACCOUNT}@127.0.0.1:in/large.bin");
     arguments.extend(["-P", &port, "small.bin", &target].map(str::to_owned));
     workdir.succeed("scp", &arguments.iter().map(String::as_str).collect::<Vec<_>>()).await?;
     assert_eq!(workdir.scene.get(0, ACCOUNT, "in/large.bin").await?, (StatusCode::OK, small));
@@ -113,7 +114,9 @@ async fn fingerprint(workdir: &PartnerFolder) -> Result<String> {
 #[tokio::test]
 async fn the_server_offers_nothing_but_file_transfer() -> Result<()> {
     let workdir = PartnerFolder::start(1).await?;
-    let (options, port, target) = (workdir.options(), workdir.port(0), format!("{ACCOUNT}@127.0.0.1"));
+    let options = workdir.options();
+    let port = workdir.port(0);
+    let target = format!("{ACCOUNT}@127.0.0.1");
     let ssh = async |further: &[&str]| {
         let mut arguments: Vec<&str> = options.iter().map(String::as_str).collect();
         arguments.extend(["-p", &port]);
@@ -140,7 +143,8 @@ async fn a_small_upload_is_one_log_entry_over_sftp_and_https() -> Result<()> {
     for (protocol, length) in [("sftp", 4 << 10), ("sftp", 64 << 10), ("https", 4 << 10), ("https", 64 << 10)] {
         let content = workdir.file("data", length)?;
         let names = (0..FILES).map(|number| format!("{protocol}-{length}-{number}"));
-        let (started, before) = (std::time::Instant::now(), last_index().await?);
+        let started = std::time::Instant::now();
+        let before = last_index().await?;
         if protocol == "sftp" {
             // `-p` also sets the time of each file.
             workdir.sftp(0, &names.map(|name| format!("put -p data {name}\n")).collect::<Vec<_>>().concat()).await?;

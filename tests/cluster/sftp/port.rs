@@ -11,11 +11,13 @@ use crate::common::DEADLINE;
 
 /// The algorithms that the audit tool flags.
 async fn objections(workdir: &PartnerFolder) -> Result<Vec<String>> {
-    let (auditor, port) = (PartnerFolder::python_program("ssh-audit"), workdir.port(0));
+    let auditor = PartnerFolder::python_program("ssh-audit");
+    let port = workdir.port(0);
     let text = workdir.run(&auditor, &["--json", "--skip-rate-test", "-p", &port, "127.0.0.1"], "").await?.text;
     let report: Value = serde_json::from_str(&text).with_context(|| format!("no report: {text}"))?;
     let kinds = ["kex", "key", "enc", "mac"].into_iter().flat_map(|kind| report[kind].as_array().into_iter().flatten());
-    let (mut failed, mut seen) = (Vec::new(), 0);
+    let mut failed = Vec::new();
+    let mut seen = 0;
     for row in kinds {
         seen += 1;
         if row["notes"]["fail"].as_array().is_some_and(|notes| !notes.is_empty()) {
@@ -49,11 +51,13 @@ async fn weak_algorithms_are_offered_only_on_the_legacy_port_until_it_expires() 
     for name in ["host", "old"] {
         workdir.succeed("ssh-keygen", &["-q", "-t", "rsa", "-b", "2048", "-N", "", "-f", name]).await?;
     }
-    let (host, old) = (workdir.path("host").display().to_string(), workdir.path("old.pub").display().to_string());
+    let host = workdir.path("host").display().to_string();
+    let old = workdir.path("old.pub").display().to_string();
     workdir.scene.cluster.command(0, &["host-key", "import", &host]).await?;
     workdir.scene.cluster.command(0, &["account", "key", "add", ACCOUNT, &old]).await?;
     workdir.learn_hosts().await?;
-    let (usual, sent) = (workdir.port(0), workdir.file("sent.bin", 300_000)?);
+    let usual = workdir.port(0);
+    let sent = workdir.file("sent.bin", 300_000)?;
     for weak in [
         "-oKexAlgorithms=diffie-hellman-group14-sha256",
         "-oKexAlgorithms=diffie-hellman-group-exchange-sha256",
@@ -62,8 +66,8 @@ async fn weak_algorithms_are_offered_only_on_the_legacy_port_until_it_expires() 
         "-oCiphers=aes128-cbc -oMACs=hmac-sha1",
         "-oCiphers=aes256-cbc",
     ] {
-        let (alias, commands) =
-            (format!("-oHostKeyAlias=[127.0.0.1]:{usual}"), "put sent.bin\nget sent.bin back.bin\n");
+        let alias = format!("-oHostKeyAlias=[127.0.0.1]:{usual}");
+        let commands = "put sent.bin\nget sent.bin back.bin\n";
         let further: Vec<&str> = weak.split(' ').chain([alias.as_str()]).collect();
         assert!(!workdir.sftp_with(0, &further, commands).await?.is_success, "{weak} works on the usual port");
         let arguments = workdir.sftp_arguments(0, &further);
@@ -134,7 +138,8 @@ async fn partners_migrated_from_another_server_notice_no_change() -> Result<()> 
 async fn a_load_balancer_passes_the_sftp_client_address() -> Result<()> {
     let variables = [("FLOTILLA_SFTP__PROXY_PROTOCOL".to_owned(), HAPROXY.to_owned())];
     let workdir = PartnerFolder::start_with(1, &variables).await?;
-    let (port, node) = (free_port()?, workdir.port(0));
+    let port = free_port()?;
+    let node = workdir.port(0);
     let config = workdir.path("haproxy.cfg");
     let text = format!(
         "defaults\n mode tcp\n timeout connect 5s\n timeout client 1m\n timeout server 1m\n\
@@ -146,7 +151,8 @@ async fn a_load_balancer_passes_the_sftp_client_address() -> Result<()> {
     std::fs::write(workdir.path("known_hosts"), known.replace(&format!(":{node} "), &format!(":{port} ")))?;
     std::fs::write(workdir.path("x"), "x")?;
     let mut arguments = workdir.options();
-    let (port, target) = (port.to_string(), format!("{ACCOUNT}@127.0.0.1:x"));
+    let port = port.to_string();
+    let target = format!("{ACCOUNT}@127.0.0.1:x");
     arguments.extend(["-P", &port, "x", &target].map(str::to_owned));
     workdir.succeed("scp", &arguments.iter().map(String::as_str).collect::<Vec<_>>()).await?;
     let row =

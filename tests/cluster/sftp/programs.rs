@@ -20,7 +20,8 @@ async fn rclone_copies_a_tree_through_two_nodes() -> Result<()> {
     let remote = |index: usize| {
         format!(":sftp,host=127.0.0.1,user={ACCOUNT},key_file={key},shell_type=unix,port={}:tree", workdir.port(index))
     };
-    let (first, second) = (remote(0), remote(1));
+    let first = remote(0);
+    let second = remote(1);
     workdir.succeed("rclone", &["copy", "tree", &first, "--transfers", "8"]).await?;
     workdir.succeed("rclone", &["check", "tree", &second, "--download"]).await?;
     std::fs::remove_dir_all(workdir.path("tree/one/two"))?;
@@ -74,7 +75,8 @@ async fn psftp_sends_small_pieces() -> Result<()> {
     let keys = workdir.succeed("ssh-keygen", &["-l", "-f", "known_hosts"]).await?;
     let fingerprints: Vec<&str> = keys.lines().filter_map(|line| line.split(' ').nth(1)).collect();
     std::fs::write(workdir.path("batch"), "put sent.bin\nget sent.bin back.bin\nren sent.bin new.bin\nls\nquit\n")?;
-    let (port, target) = (workdir.port(0), format!("{ACCOUNT}@127.0.0.1"));
+    let port = workdir.port(0);
+    let target = format!("{ACCOUNT}@127.0.0.1");
     let mut arguments = vec!["-batch", "-P", &port, "-pw", PASSWORD];
     fingerprints.iter().for_each(|fingerprint| arguments.extend(["-hostkey", fingerprint]));
     arguments.extend(["-b", "batch", &target]);

@@ -8,8 +8,10 @@ use crate::common::flotilla;
 
 #[test]
 fn the_demo_keeps_every_file_through_the_loss_of_each_zone() -> Result<()> {
-    let (folder, base_port) = (tempfile::tempdir()?, free_base_port(5)?);
-    let (dir, port) = (folder.path().display().to_string(), base_port.to_string());
+    let folder = tempfile::tempdir()?;
+    let base_port = free_base_port(5)?;
+    let dir = folder.path().display().to_string();
+    let port = base_port.to_string();
     let output = flotilla(&["demo", "--zones", "--once", "--json", "--dir", &dir, "--base-port", &port])?;
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let report: Value = serde_json::from_slice(&output.stdout)?;

@@ -63,7 +63,8 @@ async fn wait_for_holders(scene: &Scene, files: usize, expected: &[u64]) -> Resu
 
 #[tokio::test]
 async fn broken_uploads_resume_in_the_other_zone_and_are_copied_back() -> Result<()> {
-    let (site, local) = (tempfile::tempdir()?, tempfile::NamedTempFile::new()?);
+    let site = tempfile::tempdir()?;
+    let local = tempfile::NamedTempFile::new()?;
     let mut scene = start(&[("FLOTILLA_NODE__SITES_DIR".to_owned(), site.path().display().to_string())]).await?;
     scene.run(&format!("integration set site drop --server file://{}", site.path().display())).await?;
     scene.run("schedule set alice job --every 1h --paused --step 'fetch site=drop deletes stable_for=0s'").await?;
@@ -101,7 +102,8 @@ async fn broken_uploads_resume_in_the_other_zone_and_are_copied_back() -> Result
 
 #[tokio::test]
 async fn an_append_outlives_a_short_loss_of_the_other_zone() -> Result<()> {
-    let (mut scene, whole) = (start(&[]).await?, contents(24 * MIB));
+    let mut scene = start(&[]).await?;
+    let whole = contents(24 * MIB);
     scene.upload(0, "alice", "large", whole[..MIB].to_vec()).await?;
     let mut client = curl(&scene, 0, &["--append", "-T", "-"]).spawn()?;
     feed(&mut client, &whole[MIB..6 * MIB]).await?;

@@ -42,7 +42,8 @@ pub(super) async fn sent(scene: &Scene, indexes: &[usize]) -> Result<usize> {
 
 /// The dialogue of an upload with curl that must fail.
 async fn refused_upload(url: &str) -> Result<String> {
-    let (user, file) = (format!("alice:{PASSWORD}"), concat!(env!("CARGO_MANIFEST_DIR"), "/Cargo.toml"));
+    let user = format!("alice:{PASSWORD}");
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/Cargo.toml");
     let mut curl = Command::new("curl");
     let seconds = DEADLINE.as_secs().to_string();
     let output =
@@ -58,7 +59,8 @@ async fn files_are_stored_in_both_zones_and_stay_there_when_a_node_is_removed() 
     scene.partner("alice", &["compress"]).await?;
     scene.run("param set Files.replicas 1").await?;
     for number in 0..12 {
-        let (index, body) = (number % 4, contents(LENGTHS[number % 3]));
+        let index = number % 4;
+        let body = contents(LENGTHS[number % 3]);
         let transfer = scene.upload(index, "alice", &format!("{number}"), body).await?;
         let recorded: Vec<u64> = scene.transfer(index, transfer).await?.replicas.iter().map(|node| node.0).collect();
         assert!(spans_zones(&recorded), "file {number}: {recorded:?}");
@@ -100,12 +102,14 @@ async fn an_upload_outlives_a_silent_zone_and_later_ones_can_be_refused() -> Res
     assert!(scene.get(1, "alice", "in/old").await? == (StatusCode::OK, contents(400_000)));
 
     scene.run("param set Files.zoneLoss refuse").await?;
-    let (client, node) = (scene.cluster.client(), &scene.cluster.nodes[0]);
+    let client = scene.cluster.client();
+    let node = &scene.cluster.nodes[0];
     let resumable = client.post(format!("{}/uploads", node.transfer_url())).basic_auth("alice", Some(PASSWORD));
     let resumable = resumable.header("tus-resumable", "1.0.0").header("upload-length", 9).header("content-length", 0);
     let resumable = resumable.header("upload-metadata", "path bmV3").send().await?;
     for answer in [scene.put(0, "alice", "new", contents(9)).await?, resumable] {
-        let (status, may_retry) = (answer.status(), answer.headers().contains_key("retry-after"));
+        let status = answer.status();
+        let may_retry = answer.headers().contains_key("retry-after");
         let text = answer.text().await?;
         assert!(status == StatusCode::SERVICE_UNAVAILABLE && may_retry && text.contains("too-few-zones"), "{text}");
     }
@@ -131,8 +135,10 @@ async fn an_upload_outlives_a_silent_zone_and_later_ones_can_be_refused() -> Res
 
 /// A paused process, like a cut link, neither answers nor closes its connections.
 async fn upload_while_the_west_falls_silent(scene: &Scene) -> Result<()> {
-    let (whole, before) = (contents(12 << 20), sent(scene, &[0]).await?);
-    let (first, rest) = (whole[..2 << 20].to_vec(), whole[2 << 20..].to_vec());
+    let whole = contents(12 << 20);
+    let before = sent(scene, &[0]).await?;
+    let first = whole[..2 << 20].to_vec();
+    let rest = whole[2 << 20..].to_vec();
     let (proceed, proceeds) = oneshot::channel();
     let rest = stream::once(async move { proceeds.await.map(|()| rest).map_err(Error::other) });
     let body = Body::wrap_stream(stream::iter([Ok(first)]).chain(Box::pin(rest)));

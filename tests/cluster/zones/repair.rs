@@ -161,7 +161,8 @@ async fn a_new_node_takes_its_share_at_the_set_rate_while_files_are_read() -> Re
     scene.cluster.add_node().await?;
     wait_for_line(&scene, "to move", |status| status.bytes_to_move > 0).await?;
 
-    let (begun, mut number) = (Instant::now(), 0);
+    let begun = Instant::now();
+    let mut number = 0;
     set(&scene, "Files.rebalance", "auto").await?;
     wait_until("both nodes hold about half of the files", DEADLINE, async || {
         number = (number + 1) % 24;

@@ -44,7 +44,8 @@ impl Azurite {
 
     /// An account SAS with these permissions, such as `rwdlc`.
     pub fn signature(permissions: &str) -> Result<String> {
-        let (end, version) = ("2099-01-01T00:00:00Z", "2019-12-12");
+        let end = "2099-01-01T00:00:00Z";
+        let version = "2019-12-12";
         let signed = format!("{}\n{permissions}\nb\nsco\n\n{end}\n\n\n{version}\n", Self::ACCOUNT);
         let tag =
             hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &BASE64_STANDARD.decode(Self::KEY)?), signed.as_bytes());

@@ -41,7 +41,8 @@ impl CountingRelay {
     pub async fn start(target: u16) -> Result<Self> {
         let counts = Arc::new(Mutex::new(ConnectionCounts { target, ..ConnectionCounts::default() }));
         let socket = TcpListener::bind("127.0.0.1:0").await?;
-        let (port, shared) = (socket.local_addr()?.port(), Arc::clone(&counts));
+        let port = socket.local_addr()?.port();
+        let shared = Arc::clone(&counts);
         let listener = tokio::spawn(async move {
             let mut connections = JoinSet::new();
             while let Ok((client, _)) = socket.accept().await {
@@ -82,7 +83,9 @@ async fn relay(mut client: TcpStream, counts: Arc<Mutex<ConnectionCounts>>) -> i
     counts.lock().total += 1;
     let mut server = TcpStream::connect(("127.0.0.1", target)).await?;
     client.set_nodelay(true).and(server.set_nodelay(true))?;
-    let (mut up, mut down, mut is_counted) = (vec![0; 65536], vec![0; 65536], false);
+    let mut up = vec![0; 65536];
+    let mut down = vec![0; 65536];
+    let mut is_counted = false;
     loop {
         let (read, is_down) = tokio::select! {
             read = client.read(&mut up) => (read, false),

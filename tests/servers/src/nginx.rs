@@ -27,7 +27,8 @@ impl Nginx {
     pub async fn start(options: &str) -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let port = free_port()?;
-        let (path, root) = (folder.path(), folder.path().join("files"));
+        let path = folder.path();
+        let root = folder.path().join("files");
         let identity = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()])?;
         std::fs::create_dir(&root)?;
         std::fs::write(path.join("tls.pem"), identity.cert.pem() + &identity.signing_key.serialize_pem())?;

@@ -68,7 +68,8 @@ impl OldHost {
         let folder = tempfile::tempdir()?;
         let sftp_port = free_port()?;
         let ftps_port = free_port()?;
-        let (path, at) = (folder.path(), folder.path().display());
+        let path = folder.path();
+        let at = folder.path().display();
         for name in ["etc/ssh", "pam.d", "empty", "home"] {
             fs::create_dir_all(path.join(name))?;
         }
@@ -119,7 +120,8 @@ fn write_users(path: &Path, users: &[OldUser]) -> Result<()> {
     let is_needed = |line: &&str| ["root:", "sshd:", "nobody:"].iter().any(|name| line.starts_with(name));
     let system: String =
         fs::read_to_string("/etc/passwd")?.lines().filter(is_needed).map(|line| format!("{line}\n")).collect();
-    let (mut passwd, mut shadow) = (system, String::new());
+    let mut passwd = system;
+    let mut shadow = String::new();
     for OldUser { name, home, password, is_partner, key } in users {
         let home = path.join("home").join(home);
         for folder in ["in", "out", ".ssh"] {

@@ -27,7 +27,8 @@ impl Postgres {
     pub async fn start() -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let port = free_port()?;
-        let (authority_pem, key) = (write_certificates(folder.path())?, folder.path().join("server.key"));
+        let authority_pem = write_certificates(folder.path())?;
+        let key = folder.path().join("server.key");
         fs::set_permissions(&key, fs::Permissions::from_mode(0o600))?;
         if key.metadata()?.uid() == 0 {
             for path in [folder.path(), &key, &folder.path().join("server.pem")] {
@@ -69,7 +70,8 @@ impl Postgres {
     fn command(&self, program: &str) -> Result<Command> {
         let versions = fs::read_dir("/usr/lib/postgresql").context("install postgresql")?;
         let newest = versions.flatten().map(|entry| entry.path()).max().context("install postgresql")?;
-        let (mut command, owner) = (Command::new(newest.join("bin").join(program)), self.folder.path().metadata()?);
+        let mut command = Command::new(newest.join("bin").join(program));
+        let owner = self.folder.path().metadata()?;
         command.current_dir(&self.folder).uid(owner.uid()).gid(owner.gid()).env_clear();
         command.env("PGHOST", self.folder.path()).env("PGPORT", self.port.to_string()).env("PGUSER", "postgres");
         Ok(command)

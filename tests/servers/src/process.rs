@@ -22,11 +22,13 @@ impl Daemon {
     }
 
     pub(crate) async fn start(command: &mut Command, log: &Path, is_ready: impl Fn() -> bool) -> Result<Self> {
-        let (output, program) = (fs::File::create(log)?, command.get_program().to_owned());
+        let output = fs::File::create(log)?;
+        let program = command.get_program().to_owned();
         let child = command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output).spawn();
         let child = child.with_context(|| format!("cannot start {program:?}: `cargo xtask test` installs it"))?;
         let mut daemon = Self { child, signal: "KILL" };
-        let (started, mut polls) = (Instant::now(), tokio::time::interval(Duration::from_millis(20)));
+        let started = Instant::now();
+        let mut polls = tokio::time::interval(Duration::from_millis(20));
         while !is_ready() {
             let is_starting = daemon.child.try_wait()?.is_none() && started.elapsed() < Duration::from_secs(60);
             ensure!(is_starting, "{program:?} did not start: {}", fs::read_to_string(log)?);

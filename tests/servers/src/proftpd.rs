@@ -52,10 +52,14 @@ impl Proftpd {
     pub async fn start(options: &str) -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let port = free_port()?;
-        let (path, at) = (folder.path(), folder.path().display());
-        let (root, authority, owner) = (path.join("home"), write_certificates(path)?, fs::metadata(path)?);
+        let path = folder.path();
+        let at = folder.path().display();
+        let root = path.join("home");
+        let authority = write_certificates(path)?;
+        let owner = fs::metadata(path)?;
         fs::create_dir(&root)?;
-        let (user, ids) = (Self::USER, format!("{}:{}", owner.uid(), owner.gid()));
+        let user = Self::USER;
+        let ids = format!("{}:{}", owner.uid(), owner.gid());
         fs::write(path.join("passwd"), format!("{user}:{PASSWORD_HASH}:{ids}::{at}/home:/bin/sh\n"))?;
         for secret in ["passwd", "server.key"] {
             fs::set_permissions(path.join(secret), fs::Permissions::from_mode(0o600))?;

@@ -70,7 +70,8 @@ impl Pyftpdlib {
         let folder = tempfile::tempdir()?;
         let port = free_port()?;
         let path = folder.path();
-        let (root, authority) = (path.join("home"), write_certificates(path)?);
+        let root = path.join("home");
+        let authority = write_certificates(path)?;
         fs::create_dir(&root)?;
         fs::write(path.join("commands"), "")?;
         let python = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/tools/ftp-server/bin/python");

@@ -34,7 +34,8 @@ impl Rsyslog {
             "#
         );
         fs::write(folder.path().join("rsyslog.conf"), configuration)?;
-        let (url, authority_pem) = (format!("syslog+tls://127.0.0.1:{port}"), write_certificates(folder.path())?);
+        let url = format!("syslog+tls://127.0.0.1:{port}");
+        let authority_pem = write_certificates(folder.path())?;
         let mut server = Self { daemon: None, url, authority_pem, port, folder };
         server.restart().await?;
         Ok(server)

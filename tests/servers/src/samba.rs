@@ -26,7 +26,8 @@ impl Samba {
     pub async fn start(options: &str) -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let port = free_port()?;
-        let (path, root) = (folder.path(), folder.path().join("files"));
+        let path = folder.path();
+        let root = folder.path().join("files");
         fs::create_dir(&root)?;
         let places =
             ["private dir", "lock directory", "state directory", "cache directory", "pid directory", "ncalrpc dir"];
@@ -58,7 +59,8 @@ impl Samba {
 
     /// Samba's own client, with encryption.
     pub fn client(&self, commands: &str) -> Command {
-        let (mut client, login) = (Command::new("smbclient"), format!("{}%{}", Self::USER, Self::PASSWORD));
+        let mut client = Command::new("smbclient");
+        let login = format!("{}%{}", Self::USER, Self::PASSWORD);
         client.args([
             "//127.0.0.1/files",
             "--client-protection=encrypt",

@@ -39,7 +39,8 @@ impl SimpleSamlPhp {
              'metadata.sources' => [['type' => 'flatfile'], ['type' => 'xml', 'file' => __DIR__ . '/service.xml']]];",
             front.port
         );
-        let (path, certificate) = (folder.path(), front.certificate.pem());
+        let path = folder.path();
+        let certificate = front.certificate.pem();
         let nobody = "<EntitiesDescriptor xmlns='urn:oasis:names:tc:SAML:2.0:metadata'/>";
         for (name, text) in [
             ("config.php", config.as_str()),

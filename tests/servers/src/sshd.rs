@@ -44,7 +44,8 @@ impl Sshd {
     pub async fn start(options: &str) -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let port = free_port()?;
-        let (path, at) = (folder.path(), folder.path().display());
+        let path = folder.path();
+        let at = folder.path().display();
         let config = format!(
             "{options}\nListenAddress 127.0.0.1:{port}\nHostKey {at}/host\nHostKey {at}/second\n\
              HostCertificate {at}/host-cert.pub\nAuthorizedKeysFile {at}/client.pub\nPidFile none\nStrictModes no\n\

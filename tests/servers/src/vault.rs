@@ -41,7 +41,9 @@ impl Vault {
         let mut command = program(folder.path());
         command.args(["server", "-config=vault.hcl"]);
         let process = Some(Daemon::on_port(&mut command, port, &folder.path().join("log")).await?);
-        let (url, root_token, unseal_key) = (format!("https://127.0.0.1:{port}"), String::new(), String::new());
+        let url = format!("https://127.0.0.1:{port}");
+        let root_token = String::new();
+        let unseal_key = String::new();
         let mut vault = Self { url, root_token, unseal_key, process, folder };
         let printed = vault.run(&["operator", "init", "-key-shares=1", "-key-threshold=1"])?;
         let value = |label: &str| printed.lines().find_map(|line| line.strip_prefix(label)).map(str::to_owned);

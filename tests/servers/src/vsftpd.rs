@@ -66,7 +66,8 @@ impl Vsftpd {
     pub async fn start_at(address: &str, options: &str) -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let port = free_port()?;
-        let (path, at) = (folder.path(), folder.path().display());
+        let path = folder.path();
+        let at = folder.path().display();
         let authority = write_certificates(path)?;
         let config = format!(
             "{SETTINGS}listen_address={address}\nlisten_port={port}\nsecure_chroot_dir={at}/empty\n\

@@ -16,7 +16,8 @@ const PATIENCE: DetectorSettings = DetectorSettings { connection_timeout_ms: CON
 pub(super) async fn run(process: Arc<Process>) {
     let mut core = FailoverCore::new(FailoverConfig { node: process.node, session: process.session });
     let mut pending: Pending<()> = Pending::new();
-    let (mut raft_changes, mut link_changes) = (process.raft.changes(), process.links.changes());
+    let mut raft_changes = process.raft.changes();
+    let mut link_changes = process.links.changes();
     let mut ticks = interval(TICK);
     loop {
         let next_loss = core.next_loss_in_ms().map(Duration::from_millis);
@@ -29,7 +30,9 @@ pub(super) async fn run(process: Arc<Process>) {
             Some(()) = link_changes.next() => false,
             () = sleep(next_loss.unwrap_or_default()), if next_loss.is_some() => false,
         };
-        let (view, raft, links) = (process.log.view(), process.raft.status(), process.links.links());
+        let view = process.log.view();
+        let raft = process.raft.status();
+        let links = process.links.links();
         let observed = Observed {
             links: &links,
             beats: &process.beats.latest(),
@@ -50,7 +53,8 @@ pub(super) async fn run(process: Arc<Process>) {
         }
         for effect in effects {
             process.note(&effect);
-            let (raft, log) = (Arc::clone(&process.raft), process.log.clone());
+            let raft = Arc::clone(&process.raft);
+            let log = process.log.clone();
             match effect {
                 Effect::SuspectDead { primary, .. } => raft.suspect_primary(primary),
                 Effect::Campaign => pending.push(Box::pin(async move { drop(raft.campaign().await) })),

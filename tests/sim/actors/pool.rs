@@ -76,7 +76,8 @@ pub(super) async fn run(process: Arc<Process>) {
             () = process.has_new_view.notified() => {}
             () = sleep_until(alarm) => {}
         }
-        let (view, now) = (process.log.view(), process.clock.now());
+        let view = process.log.view();
+        let now = process.clock.now();
         alarm = Instant::now() + TICK;
         let claims = !view.state.members.is_leaving(process.node) && !process.world.layout.is_witness(process.node);
         core.on_settings(WORKERS, claims, LEASE_TIMEOUT_MS);

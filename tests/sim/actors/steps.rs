@@ -73,7 +73,8 @@ impl Run {
             end = self.run_steps(&process, &work) => end,
         };
         let steps = std::mem::take(&mut self.progress.lock().ended);
-        let ((event, attempt), now_ms) = (self.lease, process.clock.unix_ms());
+        let (event, attempt) = self.lease;
+        let now_ms = process.clock.unix_ms();
         let result = WorkResult { event, attempt, worker: WORKER, steps, end };
         let report = Command::Queue(Complete {
             node: process.node,

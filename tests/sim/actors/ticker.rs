@@ -24,7 +24,8 @@ pub(super) async fn run(process: Arc<Process>) {
             Some(()) = raft_changes.next() => {}
             _ = ticks.tick() => {}
         }
-        let (state, raft) = (process.log.view().state, process.raft.status());
+        let state = process.log.view().state;
+        let raft = process.raft.status();
         let observed = Observed::of(&state, &raft, &process.beats);
         let tick_ms = core.on_look(&observed, process.clock.machine_now());
         process.clock.set_unix_ms(core.cluster_ms());

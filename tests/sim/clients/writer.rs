@@ -134,7 +134,8 @@ pub(crate) async fn write(world: Arc<World>, client: u64, stop: CancellationToke
             .map(|_| {
                 number += 1;
                 let (key, command) = change(&world, &running.consensus.view().state, node, client, number);
-                let (world, consensus) = (Arc::clone(&world), running.consensus.clone());
+                let world = Arc::clone(&world);
+                let consensus = running.consensus.clone();
                 tokio::spawn(async move {
                     let mut answer = consensus.propose(command.clone()).await;
                     if matches!((&key, &answer), (Key::Event(_), Err(ProposeError::Unknown))) {

@@ -35,7 +35,8 @@ impl Wires for DirectWires {
     fn plug(&self, node: NodeId, beats: Heartbeats) -> BoxFuture<'_, Plug> {
         Box::pin(async move {
             let transport = Arc::new(self.network.transport(node));
-            let (network, liveness) = (self.network.clone(), Arc::clone(&self.liveness));
+            let network = self.network.clone();
+            let liveness = Arc::clone(&self.liveness);
             Plug {
                 transport: Arc::clone(&transport) as Arc<dyn Transport>,
                 links: self.liveness.starts(node, beats),

@@ -92,7 +92,8 @@ impl Liveness {
 
 impl Known {
     fn level(&self, node: NodeId, peer: NodeId) -> LinkLevel {
-        let (now, since_ms) = (Instant::now(), 0);
+        let now = Instant::now();
+        let since_ms = 0;
         let cut = self.cut.get(&(node, peer));
         match self.gone.get(&peer) {
             Some(gone) if *gone <= now && cut.is_none_or(|cut| gone < cut) => LinkLevel::Gone { since_ms },
@@ -135,7 +136,9 @@ impl MeshLinks for NodeLinks {
 
     fn send_heartbeat(&self, heartbeat: &Heartbeat) {
         for link in self.links().into_iter().filter(|link| link.level.is_connected()) {
-            let (liveness, from, heartbeat) = (Arc::clone(&self.liveness), self.node, heartbeat.clone());
+            let liveness = Arc::clone(&self.liveness);
+            let from = self.node;
+            let heartbeat = heartbeat.clone();
             tokio::spawn(async move {
                 if liveness.network.carry(from, link.node).await
                     && let Some(process) = liveness.known.lock().running.get(&link.node)

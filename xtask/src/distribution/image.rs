@@ -29,7 +29,8 @@ const SYSTEM_LICENCES: [&str; 4] = ["GPL-2", "GPL-3", "LGPL-2.1", "MPL-2.0"];
 
 pub(super) fn make(program: &Path) -> Result<()> {
     let work = work_folder("image")?;
-    let (layout, bundle) = (work.join("layout"), work.join("bundle"));
+    let layout = work.join("layout");
+    let bundle = work.join("bundle");
     // Tools that load the image use this name.
     let image = format!("{}:flotilla:{VERSION}", layout.display());
     umoci(&["init", "--layout", &layout.display().to_string()])?;

@@ -13,7 +13,8 @@ use crate::step::run;
 const SPEC: &str = "xtask/src/distribution/flotilla.spec";
 
 pub(super) fn make(program: &Path, is_fast: bool) -> Result<()> {
-    let (root, top) = (work_folder("rpm")?, work_folder("rpmbuild")?);
+    let root = work_folder("rpm")?;
+    let top = work_folder("rpmbuild")?;
     lay_out(program, &root, &InstallPaths::RPM)?;
     let packages = fs::canonicalize(FOLDER)?;
     let mut rpmbuild = Command::new("rpmbuild");

@@ -21,7 +21,8 @@ const TAKES_OPTIONS: &str = "--command-argument";
 pub(super) fn problems() -> Result<Vec<String>> {
     let reference = std::fs::read_to_string(REFERENCE).with_context(|| format!("cannot read {REFERENCE}"))?;
     let commands = Commands::of(&reference);
-    let (mut paths, mut problems) = (vec![PathBuf::from("README.md"), PathBuf::from("docs")], Vec::new());
+    let mut paths = vec![PathBuf::from("README.md"), PathBuf::from("docs")];
+    let mut problems = Vec::new();
     while let Some(path) = paths.pop() {
         let cannot = || format!("cannot read {}", path.display());
         if path.is_dir() {
@@ -117,7 +118,8 @@ fn is_program(words: &[String], index: usize) -> bool {
 
 /// The lines of the code blocks, each with its continuation lines, and the code spans.
 fn code_in(text: &str) -> Vec<String> {
-    let (mut code, mut is_fenced) = (Vec::new(), false);
+    let mut code = Vec::new();
+    let mut is_fenced = false;
     for line in text.replace("\\\n", " ").lines() {
         if line.trim_start().starts_with("```") {
             is_fenced = !is_fenced;
@@ -136,7 +138,8 @@ fn code_in(text: &str) -> Vec<String> {
 
 /// Splits at spaces outside quotes. Quotes stay in their words, so that a quoted value is never an option.
 fn words_of(code: &str) -> Vec<String> {
-    let (mut words, mut quote) = (vec![String::new()], None);
+    let mut words = vec![String::new()];
+    let mut quote = None;
     for c in code.chars() {
         match (quote, c) {
             (None, ' ' | '\t') => words.push(String::new()),

@@ -116,7 +116,8 @@ fn prose(path: &str, text: &str) -> String {
 
 /// Replaces each part from `start` to `end` with a word that is in no list.
 fn without(text: &str, start: &str, end: &str) -> String {
-    let (mut kept, mut rest) = (String::new(), text);
+    let mut kept = String::new();
+    let mut rest = text;
     while let Some((before, inside)) = rest.split_once(start)
         && let Some((_, after)) = inside.split_once(end)
     {

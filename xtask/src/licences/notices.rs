@@ -85,7 +85,8 @@ fn entry(package: &Crate, texts: &mut Texts) -> Result<String> {
     let mut entry = format!("{}\n    Licence: {}\n", package.label(), package.licence()?);
     writeln!(entry, "    Source: {}", package.source_url())?;
     let folder = package.folder()?;
-    let (mut has_text, mut copyrights) = (false, BTreeSet::new());
+    let mut has_text = false;
+    let mut copyrights = BTreeSet::new();
     for path in files(folder)? {
         let name = path.strip_prefix(folder)?;
         if is_code(name) {

@@ -237,7 +237,8 @@ mod tests {
         assert_eq!(of("flotilla-model", "database::any_test"), [""; 0]);
         assert_eq!(of("flotilla", "console::the_next_test"), ["Chromium"]);
         assert_eq!(of("flotilla", "console::pages_reject_anonymous_users_and_cross_site_requests"), [""; 0]);
-        let (quick, all) = (names(Scope::Quick), names(Scope::All));
+        let quick = names(Scope::Quick);
+        let all = names(Scope::All);
         assert!(quick.contains(&"ClamAV"));
         for name in ["Chromium", "network namespaces", "shellcheck", table::PACKAGERS.name] {
             assert!(all.contains(&name) && !quick.contains(&name), "{name}");

@@ -113,7 +113,8 @@ impl Tools<'_> {
                 vec![(install, micromamba)]
             }
             Installer::Dpkg => {
-                let (folder, packages) = (self.folder, self.wanted.join(" "));
+                let folder = self.folder;
+                let packages = self.wanted.join(" ");
                 let unpack = r#"for file in *.deb; do dpkg-deb --extract "$file" . && rm "$file"; done"#;
                 let mut shell = Command::new("sh");
                 shell.arg("-c").arg(format!("cd {folder} && apt-get -qq download {packages} && {unpack}"));

@@ -100,7 +100,8 @@ pub(super) fn find_scripts() -> Result<Vec<Script>> {
 
 fn list_files() -> Result<BTreeSet<PathBuf>> {
     if !works(git(&["--version"])) {
-        let (checks, cause) = ("the check of new scripts".to_owned(), "git is not installed".to_owned());
+        let checks = "the check of new scripts".to_owned();
+        let cause = "git is not installed".to_owned();
         return Err(LeftOut { checks, cause, remedy: "sudo apt-get install git".to_owned() }.into());
     }
     let mut list = git(&["ls-files", "-z", "--cached", "--others", "--exclude-standard"]);

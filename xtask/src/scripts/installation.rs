@@ -28,7 +28,8 @@ pub(super) fn provide() -> Result<(Vec<Tool>, Vec<LeftOut>)> {
         (&[Tool::Ruff, Tool::Mypy], needs::pip(PYTHON_FOLDER, PYTHON_PACKAGES)),
         (&[Tool::ShellCheck], needs::debian("shellcheck", "shellcheck")),
     ];
-    let (mut available, mut left_out) = (Vec::new(), Vec::new());
+    let mut available = Vec::new();
+    let mut left_out = Vec::new();
     for (tools, attempt) in attempts {
         match attempt {
             Ok(()) => available.extend(tools),

@@ -58,7 +58,8 @@ fn samples(tool: Tool) -> Vec<Sample> {
 pub(super) fn check(tool: Tool) -> Result<()> {
     let folder = Path::new(SCRATCH).join("samples").join(tool.to_string());
     std::fs::create_dir_all(&folder).with_context(|| format!("cannot create {}", folder.display()))?;
-    let (samples, mut scripts) = (samples(tool), Vec::new());
+    let samples = samples(tool);
+    let mut scripts = Vec::new();
     for Sample { name, source, .. } in &samples {
         let path = folder.join(name);
         std::fs::write(&path, source).with_context(|| format!("cannot write {}", path.display()))?;

@@ -162,7 +162,8 @@ mod tests {
 
     #[test]
     fn type_errors_in_exempt_files_are_dropped() {
-        let (old, new) = ("old.js(1,2): error\n  detail\n", "old.js.mjs(3,4): error\n  detail\nerror TS5083\n");
+        let old = "old.js(1,2): error\n  detail\n";
+        let new = "old.js.mjs(3,4): error\n  detail\nerror TS5083\n";
         assert_eq!(without_exempt(&format!("{old}{new}{old}"), &["old.js"]), new);
     }
 

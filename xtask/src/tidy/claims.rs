@@ -10,7 +10,8 @@ pub(super) const PAGE: &str = "docs/security.md";
 /// The claims are the rows of the page's tables, and the last column names their tests. A row whose second cell is a dash claims nothing.
 pub(super) fn without_test(page: &str, files: &[SourceFile<'_>]) -> Vec<Finding> {
     let tests: BTreeSet<&str> = files.iter().flat_map(|file| test_names(&file.tokens)).collect();
-    let (mut findings, mut row) = (Vec::new(), 0);
+    let mut findings = Vec::new();
+    let mut row = 0;
     for (line, text) in (1..).zip(page.lines()) {
         let mut report = |text: String| findings.push(Finding { path: PAGE.to_owned(), line, text });
         row = if text.starts_with('|') { row + 1 } else { 0 };
@@ -35,7 +36,9 @@ pub(super) fn without_test(page: &str, files: &[SourceFile<'_>]) -> Vec<Finding>
 
 /// The functions that have an attribute such as `#[test]` or `#[tokio::test(…)]`, and are not ignored.
 fn test_names<'a>(tokens: &[Token<'a>]) -> Vec<&'a str> {
-    let (mut names, mut is_test, mut is_ignored) = (Vec::new(), false, false);
+    let mut names = Vec::new();
+    let mut is_test = false;
+    let mut is_ignored = false;
     for three in tokens.windows(3) {
         let is_in_attribute =
             (three[0].is("[") || three[0].is(":")) && ["]", "(", "="].iter().any(|end| three[2].is(end));
@@ -43,7 +46,8 @@ fn test_names<'a>(tokens: &[Token<'a>]) -> Vec<&'a str> {
         is_ignored |= is_in_attribute && three[1].is("ignore");
         if three[1].is("fn") {
             names.extend((is_test && !is_ignored).then_some(three[2].text));
-            (is_test, is_ignored) = (false, false);
+            is_test = false;
+            is_ignored = false;
         }
     }
     names

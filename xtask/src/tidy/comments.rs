@@ -47,7 +47,8 @@ fn begins_without_noun(text: &str) -> bool {
         return false;
     }
     let mut words = text.split(|character: char| !character.is_alphanumeric()).filter(|word| !word.is_empty());
-    let (first, second) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
+    let first = words.next().unwrap_or_default();
+    let second = words.next().unwrap_or_default();
     PRONOUNS.contains(&first) || (NUMBERS.contains(&first) && AFTER_PRONOUN.contains(&second))
 }
 

@@ -27,7 +27,8 @@ impl Token<'_> {
 
 pub(super) fn tokens(source: &str) -> Vec<Token<'_>> {
     let mut tokens = Vec::new();
-    let (mut at, mut line) = (0, 1);
+    let mut at = 0;
+    let mut line = 1;
     while let Some(first) = source[at..].chars().next() {
         let rest = &source[at..];
         let (kind, length) = if first.is_whitespace() {
@@ -61,7 +62,8 @@ fn is_of_word(character: char) -> bool {
 
 /// The length of a block comment, which may contain nested comments.
 fn block_comment(text: &str) -> usize {
-    let (mut depth, mut at) = (0, 0);
+    let mut depth = 0;
+    let mut at = 0;
     while at < text.len() {
         let rest = &text.as_bytes()[at..];
         if rest.starts_with(b"/*") {

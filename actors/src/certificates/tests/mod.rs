@@ -358,7 +358,8 @@ fn one_warning_is_issued_per_threshold() {
 fn accounts_with_a_matching_route_receive_the_expiry_event() {
     let mut cluster = Cluster::new(1);
     cluster.route(vec![Step::CHECKSUM]);
-    let (account, kind) = (AccountName::parse("acme").unwrap(), KindPattern::parse(EXPIRING).unwrap());
+    let account = AccountName::parse("acme").unwrap();
+    let kind = KindPattern::parse(EXPIRING).unwrap();
     let route = Command::Routes(PutKindRoute {
         account: account.clone(),
         kind,

@@ -85,7 +85,9 @@ fn one_node_renews_a_shared_certificate_and_the_others_adopt_it() {
         shared
     };
     let report_of = |cluster: &mut Cluster, node: u64, record: &CertificateRecord| {
-        let (node, session, certificates) = (NodeId(node), SessionId(node * 1000), vec![record.clone()]);
+        let session = SessionId(node * 1000);
+        let node = NodeId(node);
+        let certificates = vec![record.clone()];
         cluster.apply(Command::Trust(ReportCertificates { node, session, certificates, now_ms: 1 })).unwrap();
     };
     let renewals = |authority: &str, has_successor: bool, day: u64, has_failed: bool| {

@@ -276,7 +276,8 @@ fn a_silent_node_keeps_its_work_until_it_is_fenced() {
     scene.links.insert(3, SILENT);
     assert_eq!(scene.run(100, 10_000), [], "this node is not the primary");
     // Node 2 may have been in contact with the silent node right up to the hand-over.
-    (scene.raft.primary, scene.raft.is_primary) = (Some(NodeId(1)), true);
+    scene.raft.primary = Some(NodeId(1));
+    scene.raft.is_primary = true;
     let reason = "it has been silent for too long";
     assert_eq!(scene.run(10_100, 12_000), [(11_900, lost(3, reason))]);
     scene.links.insert(3, CONNECTED);

@@ -15,7 +15,9 @@ fn scene(own: u64, primary: u64) -> Scene {
 /// The first zone, which had the primary, is cut off at 0 ms. `own` is elected at 700 ms, and the links are silent from 1,200 ms.
 /// `former_ms` is when `slow` last heard the former primary, if it reports that.
 fn after_cut(mut scene: Scene, own: u64, slow: u64, former_ms: Option<u64>) -> Vec<(u64, Effect)> {
-    (scene.raft.term, scene.raft.primary, scene.raft.is_primary) = (6, Some(NodeId(own)), true);
+    scene.raft.term = 6;
+    scene.raft.primary = Some(NodeId(own));
+    scene.raft.is_primary = true;
     let mut decided = Vec::new();
     for now_ms in (700..=3_200).step_by(50) {
         if now_ms == 1_200 {
@@ -136,6 +138,7 @@ fn a_node_without_a_majority_neither_campaigns_nor_receives_the_primary_role() {
     witness.links.insert(1, GONE);
     witness.cluster.lose(1);
     witness.beats.get_mut(&NodeId(2)).unwrap().0.lacks_majority = true;
-    (witness.raft.primary, witness.raft.is_primary) = (Some(NodeId(5)), true);
+    witness.raft.primary = Some(NodeId(5));
+    witness.raft.is_primary = true;
     assert!(matches!(witness.at(10)[..], [Effect::TransferLeadership { to: NodeId(3), .. }]));
 }

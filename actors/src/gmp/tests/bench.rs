@@ -123,7 +123,8 @@ impl Bench {
         cluster.set("EventQueue.retryDelayInterval", Some("0"));
         prepare(&mut cluster);
         let supervisor = Supervisor::new(tokio::runtime::Handle::current());
-        let (log, runner) = (Arc::new(MemoryLog::new(cluster.view)), Arc::new(FakeRunner::default()));
+        let log = Arc::new(MemoryLog::new(cluster.view));
+        let runner = Arc::new(FakeRunner::default());
         let cpu = Arc::new(FakeCpu::default());
         let ports = GmpPorts {
             log: log.clone(),

@@ -184,7 +184,8 @@ fn an_event_completed_outside_the_pool_is_revoked_at_the_next_comparison() {
     let mut pool = pool(1, 1);
     let event = cluster.upload(1, 10);
     claim_all(&mut cluster, &mut pool, at(10));
-    let (node, session) = (NodeId(1), SessionId(1000));
+    let node = NodeId(1);
+    let session = SessionId(1000);
     let complete = Command::Queue(Complete { node, session, results: vec![done(event, 1)], now_ms: 11 });
     apply(&mut cluster, &[complete]);
     assert!(pool.decide(&cluster.view, at(12)).is_empty());
@@ -280,7 +281,8 @@ fn a_result_is_kept_and_proposed_again_if_there_is_no_quorum() {
 fn a_lost_lease_revokes_the_work_and_drops_its_result() {
     let mut cluster = Cluster::new(2);
     let mut pool = pool(1, 2);
-    let (running, ended) = (cluster.upload(1, 10), cluster.upload(1, 10));
+    let running = cluster.upload(1, 10);
+    let ended = cluster.upload(1, 10);
     claim_all(&mut cluster, &mut pool, at(10));
     pool.on_result(done(ended, 1), 100);
     cluster.lose(1);
@@ -335,7 +337,8 @@ fn the_lease_of_a_stalled_worker_is_not_renewed() {
     cluster.set("EventQueue.leaseTimeout", Some("60"));
     let mut pool = pool(1, 2);
     pool.on_settings(2, true, 60_000);
-    let (hung, running) = (cluster.upload(1, 10), cluster.upload(1, 10));
+    let hung = cluster.upload(1, 10);
+    let running = cluster.upload(1, 10);
     claim_all(&mut cluster, &mut pool, at(10));
     // Leases survive a jump in the log's time, so advance it in steps as a real cluster does.
     let pass_time = |cluster: &mut Cluster, times_ms: &[u64]| {

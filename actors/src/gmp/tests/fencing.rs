@@ -90,7 +90,8 @@ impl World {
 
     fn break_something(&mut self) {
         if self.happens(2) {
-            let (one, other) = (self.random.random_range(0..3), self.random.random_range(0..3));
+            let one = self.random.random_range(0..3);
+            let other = self.random.random_range(0..3);
             self.is_up[one][other] = one == other;
             if self.happens(500) {
                 self.is_up[other][one] = one == other;
@@ -108,7 +109,8 @@ impl World {
     fn follow(&mut self) {
         for leader in (0..3).filter(|node| self.nodes[*node].leads).collect::<Vec<_>>() {
             for node in (0..3).filter(|node| *node != leader) {
-                let (term, theirs) = (self.nodes[leader].term, self.nodes[node].term);
+                let term = self.nodes[leader].term;
+                let theirs = self.nodes[node].term;
                 if theirs <= term && self.is_up[leader][node] {
                     self.nodes[node] = Node { term, leads: false, leader, heard_ms: self.now_ms };
                 } else if theirs > term && self.is_up[node][leader] {
@@ -163,7 +165,8 @@ impl World {
             let is_up = self.both_ways(own, peer);
             let (heard_ms, is_connected) = &mut self.links[own][peer];
             if is_up && (!*is_connected || self.now_ms.is_multiple_of(PING_EVERY_MS)) {
-                (*heard_ms, *is_connected) = (self.now_ms, true);
+                *heard_ms = self.now_ms;
+                *is_connected = true;
             }
             *is_connected &= self.now_ms - *heard_ms < SILENT_AFTER_MS;
         }

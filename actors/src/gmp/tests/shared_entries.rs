@@ -25,7 +25,8 @@ struct Scene {
 
 impl Scene {
     fn new(workers: u32) -> Self {
-        let (cluster, pool) = (Cluster::new(2), PoolCore::new(CONFIG, workers));
+        let cluster = Cluster::new(2);
+        let pool = PoolCore::new(CONFIG, workers);
         Self { cluster, pool, now_ms: 0, running: Vec::new(), own_entries_ms: Vec::new() }
     }
 
@@ -50,7 +51,8 @@ impl Scene {
         for effect in self.pool.decide(&self.cluster.view, self.now()) {
             match effect {
                 Effect::Hand(work) => {
-                    let (event, attempt) = (work.event.id, work.lease.attempt);
+                    let event = work.event.id;
+                    let attempt = work.lease.attempt;
                     let result =
                         WorkResult { event, attempt, worker: WorkerId(1), steps: Vec::new(), end: WorkEnd::Done };
                     self.running.push((self.now_ms + 3, result));
@@ -107,7 +109,8 @@ fn a_result_waits_for_an_upload_only_if_nothing_depends_on_it() {
         (
             "not safe to repeat",
             |scene, event| {
-                let (PoolConfig { node, session, .. }, attempt) = (CONFIG, 1);
+                let PoolConfig { node, session, .. } = CONFIG;
+                let attempt = 1;
                 let begun = BeginStep { event, attempt, node, session, step: 0, now_ms: 0 };
                 scene.cluster.apply(Command::Queue(begun)).unwrap();
             },

@@ -94,7 +94,8 @@ pub struct AuditLoweringView {
 
 impl AuditStatus {
     pub fn of(state: &State) -> Self {
-        let (first, signature) = (state.audit.first(), state.audit.signature());
+        let first = state.audit.first();
+        let signature = state.audit.signature();
         let unsigned = flotilla_model::AuditId(signature.map_or(0, |signature| signature.row.0 + 1));
         Self {
             rows: state.audit.len() as u64,

@@ -147,7 +147,8 @@ impl AuditSignatureView {
     }
 
     fn opened(&self) -> Option<(AuditStatement, String)> {
-        let (public, value) = (STANDARD.decode(&self.public_key).ok()?, STANDARD.decode(&self.value).ok()?);
+        let public = STANDARD.decode(&self.public_key).ok()?;
+        let value = STANDARD.decode(&self.value).ok()?;
         let key = UnparsedPublicKey::new(&ED25519, public.strip_prefix(KEY_PREFIX)?);
         key.verify(format!("{LABEL}{}", self.statement).as_bytes(), &value).ok()?;
         Some((serde_json::from_str(&self.statement).ok()?, audit_key_fingerprint(&self.public_key)?))

@@ -51,8 +51,8 @@ impl ClockView {
         let time = self.time;
         match self.clocks_ahead_ms.filter(|ahead_ms| *ahead_ms != 0).zip(self.time_of_clocks()) {
             Some((ahead_ms, clocks)) => {
-                let (size, side) =
-                    (rounded_duration(ahead_ms.unsigned_abs()), if ahead_ms > 0 { "behind" } else { "ahead of" });
+                let size = rounded_duration(ahead_ms.unsigned_abs());
+                let side = if ahead_ms > 0 { "behind" } else { "ahead of" };
                 Some(format!("the cluster's time ({time:.0}) is {size} {side} the nodes' clocks ({clocks:.0})"))
             }
             None => self

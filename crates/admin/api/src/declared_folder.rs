@@ -38,7 +38,8 @@ impl DeclaredFolderView {
             return Err(RuleTextError::OpenQuote(text.to_owned()));
         }
         let wrong = |text: &str| RuleTextError::NotAFolder { text: text.to_owned(), example: EXAMPLE };
-        let (mut found, mut start): (Vec<Self>, usize) = (Vec::new(), 0);
+        let mut found: Vec<Self> = Vec::new();
+        let mut start: usize = 0;
         for end in unquoted(text, &[';', '\n']).chain([text.len()]) {
             let item = text[start..end].trim();
             start = end + 1;

@@ -37,8 +37,8 @@ pub struct DestinationView {
 impl DestinationView {
     /// The destination for people, such as `account host (resend)`.
     pub fn title(&self) -> String {
-        let (kind, resend) =
-            (if self.is_account { "account " } else { "" }, if self.is_resend { " (resend)" } else { "" });
+        let kind = if self.is_account { "account " } else { "" };
+        let resend = if self.is_resend { " (resend)" } else { "" };
         format!("{kind}{}{resend}", self.name)
     }
 

@@ -28,7 +28,8 @@ with_settings! { view of in_force {
 
 impl AccessView {
     pub fn of_account(state: &State, account: &AccountName) -> Self {
-        let (quota_bytes, quota_files) = (state.quota_bytes(account), state.quota_files(account));
+        let quota_bytes = state.quota_bytes(account);
+        let quota_files = state.quota_files(account);
         Self { quota_bytes, quota_files, ..Self::of_settings(state.settings_of(account)) }
     }
 }

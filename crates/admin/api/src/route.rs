@@ -209,7 +209,8 @@ mod tests {
             assert_eq!((listed, names(&schema["properties"])), (names(required), names(all)));
             assert_eq!(schema["properties"]["type"]["enum"], json!([all["type"]]));
         };
-        let (requests, responses) = (json!(StepChange::schema()), json!(StepView::schema()));
+        let requests = json!(StepChange::schema());
+        let responses = json!(StepView::schema());
         for (index, ((given, written), all)) in shortest().into_iter().zip(longest()).enumerate() {
             check(&requests["oneOf"][index], &given, &all);
             check(&responses["oneOf"][index], &as_response(written, false), &as_response(all, true));

@@ -43,7 +43,8 @@ impl RouteVersionView {
     /// Lines that begin with `-` for what only this version has, and with `+` for what only `other` has. Unchanged steps begin with a
     /// space. Webhook keys are not compared.
     pub fn difference(&self, other: &Self) -> Vec<String> {
-        let (old, new) = (self.settings(), other.settings());
+        let old = self.settings();
+        let new = other.settings();
         let removed = old.difference(&new).map(|line| format!("- {line}"));
         let added = new.difference(&old).map(|line| format!("+ {line}"));
         removed.chain(added).chain(step_lines(&self.steps, &other.steps)).collect()

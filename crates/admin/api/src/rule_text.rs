@@ -61,9 +61,11 @@ fn statements<'a>(text: &'a str, example: &'static str) -> Result<Vec<Statement<
     if text.matches('"').count() % 2 == 1 {
         return Err(RuleTextError::OpenQuote(text.to_owned()));
     }
-    let (mut found, mut start): (Vec<Statement<'a>>, usize) = (Vec::new(), 0);
+    let mut found: Vec<Statement<'a>> = Vec::new();
+    let mut start: usize = 0;
     for end in unquoted(text, &[',', ';', '\n']).chain([text.len()]) {
-        let (piece, follows_comma) = (text[start..end].trim(), text[..start].ends_with(','));
+        let piece = text[start..end].trim();
+        let follows_comma = text[..start].ends_with(',');
         start = end + 1;
         let open = found.last_mut().filter(|_| follows_comma);
         match (unquoted(piece, &['=']).last(), open) {
@@ -172,7 +174,8 @@ impl SharedFolderView {
             let at = unquoted(subject, &['=']).next().ok_or_else(wrong)?;
             let place = subject[at + 1..].trim().trim_start_matches('/');
             let (account, folder) = place.split_once('/').ok_or_else(wrong)?;
-            let (name, account) = (path(&subject[..at])?, account.to_owned());
+            let name = path(&subject[..at])?;
+            let account = account.to_owned();
             Ok(Self { name, account, folder: path(folder)?, rights: rights(&rule.words)? })
         };
         statements(text, SHARE_EXAMPLE)?.iter().map(read).collect()

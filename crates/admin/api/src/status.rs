@@ -229,7 +229,9 @@ pub struct PassStatus {
 impl PassStatus {
     /// The problem of a pass that is overdue, as a clause.
     pub fn delay(&self) -> Option<String> {
-        let (name, hours, backlog) = (&self.name, self.age_s / 3600, self.backlog);
+        let name = &self.name;
+        let hours = self.age_s / 3600;
+        let backlog = self.backlog;
         self.is_overdue
             .then(|| format!("the pass '{name}' has not finished for {hours} hours, and has a backlog of {backlog}"))
     }

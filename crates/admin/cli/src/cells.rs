@@ -44,7 +44,8 @@ pub(crate) fn rows_with(text: &str, known_separator: Option<u8>) -> Result<Vec<R
     let separator = known_separator.unwrap_or_else(|| separator(text));
     let mut reader =
         csv::ReaderBuilder::new().delimiter(separator).has_headers(false).flexible(true).from_reader(text.as_bytes());
-    let (mut rows, mut record) = (Vec::new(), csv::StringRecord::new());
+    let mut rows = Vec::new();
+    let mut record = csv::StringRecord::new();
     loop {
         let start = reader.position().clone();
         if !reader.read_record(&mut record)? {

@@ -368,7 +368,8 @@ mod tests {
             (|_, here| here.near.file = None, Some(ConnectionMethod::NodeFile("/etc/flotilla/flotilla.toml".into()))),
             (|_, here| here.system.file = None, None),
         ];
-        let (none, damaged): (Default, Default) = (|| Ok(None), || anyhow::bail!("the profiles are damaged"));
+        let none: Default = || Ok(None);
+        let damaged: Default = || anyhow::bail!("the profiles are damaged");
         for count in 1..=ways.len() {
             let chosen = |default_profile| {
                 let (mut arguments, mut here) = everything();

@@ -58,7 +58,8 @@ fn look(places: &[impl AsRef<Path>]) -> Search {
 
 /// The node file for a command that works on this host only.
 pub fn node_file() -> anyhow::Result<PathBuf> {
-    let (near, system) = (near(), of_system());
+    let near = near();
+    let system = of_system();
     match near.file.or(system.file) {
         Some(file) => Ok(file),
         None => Err(near.closed.or(system.closed).map_or_else(missing, |file| closed(&file))),

@@ -82,7 +82,8 @@ pub async fn metered<T>(
 }
 
 fn so_far(verb: &str, meter: &Meter, total_bytes: &AtomicU64) -> String {
-    let (done, total) = (meter.bytes.load(Ordering::Relaxed), total_bytes.load(Ordering::Relaxed));
+    let done = meter.bytes.load(Ordering::Relaxed);
+    let total = total_bytes.load(Ordering::Relaxed);
     let of_all = if total > 0 { format!(" of {}", bytes(total.max(done))) } else { String::new() };
     format!("{} contents {verb}, {}{of_all}", meter.contents.load(Ordering::Relaxed), bytes(done))
 }

@@ -31,7 +31,8 @@ impl Table {
         header: [&str; COLUMNS],
         rows: impl IntoIterator<Item = [String; COLUMNS]>,
     ) -> Self {
-        let (header, rows) = (header.map(str::to_owned).into(), rows.into_iter().map(Vec::from).collect());
+        let header = header.map(str::to_owned).into();
+        let rows = rows.into_iter().map(Vec::from).collect();
         Self { header, rows, ..Self::default() }
     }
 
@@ -141,7 +142,8 @@ fn shortened(text: &str, length: usize) -> String {
     let characters: Vec<char> = text.chars().collect();
     let kept = length.saturating_sub(1);
     let at_end = if text.contains(' ') { 0 } else { kept / 2 };
-    let (begin, end) = (&characters[..kept - at_end], &characters[characters.len() - at_end..]);
+    let begin = &characters[..kept - at_end];
+    let end = &characters[characters.len() - at_end..];
     begin.iter().chain(['…'].iter()).chain(end).collect()
 }
 

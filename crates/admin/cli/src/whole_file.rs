@@ -70,7 +70,8 @@ mod tests {
         };
         drop(begun());
         assert_eq!(count(), 0, "nothing is left of one that was broken off");
-        let (first, second) = (begun(), WholeFile::begin(&name).unwrap());
+        let first = begun();
+        let second = WholeFile::begin(&name).unwrap();
         first.finish().unwrap();
         assert!(second.finish().is_err(), "somebody was faster");
         assert!(WholeFile::begin(&name).is_err());

@@ -5,8 +5,11 @@ const INDENTED_LEVELS_MAX: usize = 40;
 
 /// Formats valid JSON, limiting the output to the given number of lines and bytes. The flag is true if the output is complete.
 pub fn lay_out(json: &str, lines_max: usize, bytes_max: usize) -> (String, bool) {
-    let (mut text, mut lines, mut level) = (String::new(), 1, 0usize);
-    let (mut in_string, mut is_escaped) = (false, false);
+    let mut text = String::new();
+    let mut lines = 1;
+    let mut level = 0usize;
+    let mut in_string = false;
+    let mut is_escaped = false;
     let mut marks = json.chars().peekable();
     while let Some(mark) = marks.next() {
         if text.len() + mark.len_utf8() > bytes_max || lines > lines_max {

@@ -114,7 +114,8 @@ mod tests {
     const NOW_MS: u64 = 1_000_000_000;
 
     fn authority() -> Authority {
-        let (common_name, lifetime) = ("a CA".to_owned(), Duration::from_secs(3600));
+        let common_name = "a CA".to_owned();
+        let lifetime = Duration::from_secs(3600);
         Authority::generate(&AuthorityParameters { common_name, lifetime, algorithm: KeyAlgorithm::default() }).unwrap()
     }
 
@@ -141,7 +142,8 @@ mod tests {
 
     #[test]
     fn member_login_requires_the_ca_key_and_the_cluster_secret() {
-        let (own, secret) = (authority(), ClusterSecret::generate().unwrap());
+        let own = authority();
+        let secret = ClusterSecret::generate().unwrap();
         let mut state = State::default();
         state
             .apply(&Command::Members(CreateCluster {

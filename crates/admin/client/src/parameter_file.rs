@@ -126,7 +126,8 @@ impl ParameterFile {
 
     /// Returns the changes that the file would make, and all problems found in it.
     pub fn plan(&self, rows: &[ParameterView]) -> (Vec<PlannedParameter>, Vec<String>) {
-        let (mut plan, mut problems) = (Vec::new(), Vec::new());
+        let mut plan = Vec::new();
+        let mut problems = Vec::new();
         let of_cluster = self.cluster.iter().map(|(name, value)| (None, name, value));
         let of_nodes = self.node.iter().flat_map(|(node, values)| values.iter().map(move |(n, v)| (Some(node), n, v)));
         for (node, name, value) in of_cluster.chain(of_nodes) {

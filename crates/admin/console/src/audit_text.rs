@@ -182,7 +182,8 @@ pub(super) fn deed(row: &AuditView) -> String {
         None => request.to_owned(),
     });
     let subject = request.unwrap_or_else(|| without_event_numbers(subject, row));
-    let (before, after) = (row.before.as_deref(), row.after.as_deref());
+    let before = row.before.as_deref();
+    let after = row.after.as_deref();
     match (row.operation.as_str(), before, after) {
         ("parameter.set", Some(before), Some(after)) => format!("changed {subject} from {before} to {after}"),
         ("parameter.set", None, Some(after)) => format!("set {subject} to {after}"),

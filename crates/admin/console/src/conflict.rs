@@ -18,7 +18,8 @@ const OF_INTEGRATIONS: [&str; 5] = ["as2", "integrations", "keys", "services", "
 pub(super) fn last_change(visitor: &Visitor, path: &str, name: Option<&str>) -> Option<String> {
     visitor.read().ok()?;
     let mut parts = path.strip_prefix("/console/")?.split('/');
-    let (page, in_path) = (parts.next()?, percent_decode_str(parts.next().unwrap_or_default()).decode_utf8().ok()?);
+    let page = parts.next()?;
+    let in_path = percent_decode_str(parts.next().unwrap_or_default()).decode_utf8().ok()?;
     let kind = SUBJECTS.iter().find(|(known, _)| *known == page).map(|(_, kind)| *kind);
     let is_subject = |operation: &str, change: &ChangeDescription| match (kind, change.subject.split_once(' ')) {
         (Some(kind), Some(subject)) => subject == (kind, &*in_path),

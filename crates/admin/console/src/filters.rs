@@ -35,7 +35,8 @@ impl<T: Number> Number for &T {
 pub(super) fn time(at: &Timestamp, _: &dyn Values) -> askama::Result<Safe<String>> {
     // The fraction is cut off as in messages, so that one moment has one time on a page.
     let at = Timestamp::from_second(at.as_second()).unwrap_or(*at);
-    let (date, clock) = (at.strftime("%Y-%m-%d"), at.strftime("%H:%M:%S"));
+    let date = at.strftime("%Y-%m-%d");
+    let clock = at.strftime("%H:%M:%S");
     Ok(Safe(format!("<time datetime=\"{at}\">{date} {clock} UTC</time>")))
 }
 

@@ -47,7 +47,8 @@ impl<T: DeserializeOwned + 'static> FromRequest for Form<T> {
     type Future = Pin<Box<dyn Future<Output = Result<Self, Refusal>>>>;
 
     fn from_request(request: &HttpRequest, payload: &mut Payload) -> Self::Future {
-        let (request, sent) = (request.clone(), verified(request, payload));
+        let sent = verified(request, payload);
+        let request = request.clone();
         Box::pin(sent.map(move |sent| {
             let (visitor, text) = sent?;
             let fields = read(&text)?;
@@ -62,7 +63,8 @@ fn verified(
     request: &HttpRequest,
     payload: &mut Payload,
 ) -> LocalBoxFuture<'static, Result<(Visitor, String), Refusal>> {
-    let (request, body) = (request.clone(), fields_of(request, payload));
+    let body = fields_of(request, payload);
+    let request = request.clone();
     Box::pin(async move {
         let text = body.await?;
         let visitor = visitor_of(&request, &text).await?;
@@ -189,7 +191,8 @@ impl<T: DeserializeOwned + 'static> FromRequest for Upload<T> {
     type Future = Pin<Box<dyn Future<Output = Result<Self, Refusal>>>>;
 
     fn from_request(request: &HttpRequest, payload: &mut Payload) -> Self::Future {
-        let (request, body) = (request.clone(), read_body(request, payload, "multipart/form-data"));
+        let body = read_body(request, payload, "multipart/form-data");
+        let request = request.clone();
         Box::pin(async move { Self::of(&request, body.await?).await })
     }
 }
@@ -210,7 +213,8 @@ async fn parts_of(content_type: &str, body: Bytes) -> Result<(String, Bytes), Ap
     let boundary = parse_boundary(content_type).map_err(|error| invalid(&error))?;
     let whole = futures::stream::once(async move { Ok::<_, Infallible>(body) });
     let mut parts = Multipart::new(whole, boundary);
-    let (mut fields, mut file) = (String::new(), Bytes::new());
+    let mut fields = String::new();
+    let mut file = Bytes::new();
     while let Some(part) = parts.next_field().await.map_err(|error| invalid(&error))? {
         let name = part.name().unwrap_or_default().to_owned();
         let text = if name == FILE_FIELD {

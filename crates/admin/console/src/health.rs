@@ -65,7 +65,8 @@ fn missing_files(admin: &Admin) -> Option<Alert> {
         all => format!("Expected files are missing for {} deadlines.", all.len()),
     };
     let effect = "Fix the cause, or call the partner.".to_owned();
-    let (page, runbook) = (MISSING_FILES_PAGE.to_owned(), "/manual/runbooks/files-missing.html");
+    let page = MISSING_FILES_PAGE.to_owned();
+    let runbook = "/manual/runbooks/files-missing.html";
     Some(Alert { level: FindingLevel::Warning, text, effect, page, runbook })
 }
 

@@ -163,7 +163,8 @@ impl Pager {
 
     /// `first` is the sort order after the first click. The next click reverses it.
     pub(super) fn heading(&self, name: &'static str, first: &str) -> Heading {
-        let (now, column) = (if self.sort.is_empty() { self.usual } else { &self.sort }, first.trim_start_matches('-'));
+        let now = if self.sort.is_empty() { self.usual } else { &self.sort };
+        let column = first.trim_start_matches('-');
         let (next, order) = match now.strip_prefix('-') {
             Some(now) if now == column => (column.to_owned(), Some(('↓', "descending"))),
             None if now == column => (format!("-{column}"), Some(('↑', "ascending"))),

@@ -20,7 +20,8 @@ pub(super) async fn export<T: 'static, const N: usize>(
     cells: fn(T) -> [String; N],
     fetch: impl AsyncFn(Option<u64>) -> Result<RecordPage<T>, ApiError> + 'static,
 ) -> Answer {
-    let (head, first) = (listing::table(columns, std::iter::empty())?, fetch(None).await?);
+    let head = listing::table(columns, std::iter::empty())?;
+    let first = fetch(None).await?;
     let start = Some((fetch, Some(first), None, Vec::<RecordGap>::new()));
     let parts = stream::try_unfold(start, move |next| async move {
         let Some((fetch, ready, cursor, mut gaps)) = next else { return Ok(None) };

@@ -280,7 +280,8 @@ pub(super) async fn within_frame(
 }
 
 fn page(request: &HttpRequest, errors: &[ApiError]) -> Option<HttpResponse> {
-    let (first, visitor) = (errors.first()?, request.extensions().get::<Visitor>()?.clone());
+    let first = errors.first()?;
+    let visitor = request.extensions().get::<Visitor>()?.clone();
     let sent = request.extensions().get::<SentFields>().cloned().unwrap_or_default();
     let name = sent.0.iter().find(|(field, _)| field == "name").map(|(_, name)| name.as_str());
     let reworded = |error: &ApiError| {

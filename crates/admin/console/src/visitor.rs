@@ -34,7 +34,8 @@ impl Visitor {
         let admin = request.app_data::<web::Data<Admin>>();
         let admin = admin.ok_or_else(|| ApiError::internal("the server has no context"))?.clone();
         let csrf = session_of(&admin, request).map(|opened| opened.cookie.csrf_text()).unwrap_or_default();
-        let (notice, path) = (notice::name(request.query_string()), request.path().to_owned());
+        let notice = notice::name(request.query_string());
+        let path = request.path().to_owned();
         let (session_left_ms, _) = session_end(&admin, request).unwrap_or_default();
         let visitor = Self { admin, caller, csrf, session_left_ms, notice, path };
         // Error pages use this to show the visitor's menu.
@@ -48,14 +49,17 @@ impl Visitor {
     }
 
     pub(super) fn password_expiry(&self) -> Option<PasswordExpiry> {
-        let (state, name) = (self.admin.view().state, AccountName::parse(&self.caller.name).ok()?);
+        let state = self.admin.view().state;
+        let name = AccountName::parse(&self.caller.name).ok()?;
         administrators::password_expiry(&state, state.administrators.get(&name)?)
     }
 
     pub(super) fn frame(&self, title: impl Into<String>, section: Section) -> Frame {
-        let (state, facts) = (self.admin.view().state, self.admin.parts().facts.status());
+        let state = self.admin.view().state;
+        let facts = self.admin.parts().facts.status();
         let cluster = cluster::status(&self.admin);
-        let (is_delegate, now_ms) = (self.is_delegate(), crate::server::now_ms());
+        let is_delegate = self.is_delegate();
+        let now_ms = crate::server::now_ms();
         let approvals = self.awaited_approvals();
         Frame {
             title: title.into(),
@@ -99,7 +103,8 @@ impl Visitor {
 
     /// Differs from that of a former administrator with the same name.
     pub(super) fn owner(&self) -> String {
-        let (state, name) = (self.admin.view().state, AccountName::parse(&self.caller.name).ok());
+        let state = self.admin.view().state;
+        let name = AccountName::parse(&self.caller.name).ok();
         let created_ms = name.and_then(|name| state.administrators.get(&name).map(|row| row.created_ms));
         format!("{} {}", self.caller.name, created_ms.unwrap_or_default())
     }

@@ -46,7 +46,8 @@ pub fn import_secret(folder: &Path, text: &str, replace: bool) -> Result<String,
     match store.find_secrets()? {
         Some(set) if set.current() == &new => {}
         Some(set) if !replace => {
-            let (theirs, new) = (set.current().fingerprint(), new.fingerprint());
+            let theirs = set.current().fingerprint();
+            let new = new.fingerprint();
             return Err(FolderSecretError::Another { folder: folder.to_owned(), theirs, new });
         }
         Some(_) => {

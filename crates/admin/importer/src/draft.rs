@@ -68,7 +68,8 @@ fn assignments(fields: &Table) -> Vec<String> {
 impl<'a> Draft<'a> {
     /// Begins with the group of all imported accounts.
     pub(crate) fn new(options: &'a Options) -> Self {
-        let (tables, secrets) = (BTreeMap::new(), BTreeMap::new());
+        let tables = BTreeMap::new();
+        let secrets = BTreeMap::new();
         let mut draft = Self { options, report: Report::default(), tables, secrets, secret_names: Names::default() };
         let until = options.password_source.as_ref().map(|source| source.until);
         draft.put(&["groups", options.group.as_str()], table(json!({"flow": "old", "password_until": until})));

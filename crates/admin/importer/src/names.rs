@@ -39,7 +39,8 @@ impl Names {
     /// A free name of lower-case letters, digits and `-` that resembles the original.
     pub(crate) fn derive(&mut self, original: &str) -> String {
         let stem = simplified(original);
-        let (mut name, mut number) = (stem.clone(), 1);
+        let mut name = stem.clone();
+        let mut number = 1;
         while !self.taken.insert(name.clone()) {
             number += 1;
             name = format!("{stem}-{number}");

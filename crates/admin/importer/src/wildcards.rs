@@ -2,8 +2,11 @@
 
 /// Takes at most the product of the two lengths, because only the last `*` is ever tried again.
 pub(crate) fn matches(pattern: &str, text: &str) -> bool {
-    let (pattern, text) = (pattern.as_bytes(), text.as_bytes());
-    let (mut in_pattern, mut in_text, mut star) = (0, 0, None);
+    let pattern = pattern.as_bytes();
+    let text = text.as_bytes();
+    let mut in_pattern = 0;
+    let mut in_text = 0;
+    let mut star = None;
     while in_text < text.len() {
         match (pattern.get(in_pattern), star) {
             (Some(b'*'), _) => {

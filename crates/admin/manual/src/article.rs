@@ -9,8 +9,11 @@ use crate::paths::{LinkTarget, in_site, top_from};
 /// Renders the page at `source` in the repository. `is_in_site` tells whether the site has a file of the repository.
 pub(crate) fn render(source: &str, document: &Document<'_>, is_in_site: impl Fn(&str) -> bool) -> String {
     let markup = |text: String| Event::Html(text.into());
-    let (mut events, mut anchors) = (Vec::new(), document.headings.iter().map(|heading| heading.anchor.as_str()));
-    let (mut anchor, mut absent_file, mut is_session) = ("", None, false);
+    let mut events = Vec::new();
+    let mut anchors = document.headings.iter().map(|heading| heading.anchor.as_str());
+    let mut anchor = "";
+    let mut absent_file = None;
+    let mut is_session = false;
     for mut event in document.events.iter().cloned() {
         match &mut event {
             Event::Start(Tag::Heading { id, .. }) => {

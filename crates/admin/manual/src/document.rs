@@ -79,7 +79,8 @@ pub(crate) fn length_of(events: &[Event<'_>]) -> usize {
 
 /// Turns raw HTML into text, so that `<name>` stays visible and no page can add markup. Comments on their own lines are dropped.
 fn without_html(parser: Parser<'_>) -> Vec<Event<'_>> {
-    let (mut events, mut block) = (Vec::new(), String::new());
+    let mut events = Vec::new();
+    let mut block = String::new();
     for event in parser {
         match event {
             Event::Start(Tag::HtmlBlock) => {}
@@ -110,12 +111,14 @@ fn take_aliases(events: &mut Vec<Event<'_>>) -> Option<String> {
 }
 
 fn headings(events: &[Event<'_>]) -> Vec<Heading> {
-    let (mut headings, mut taken) = (Vec::new(), BTreeSet::new());
+    let mut headings = Vec::new();
+    let mut taken = BTreeSet::new();
     for (at, event) in events.iter().enumerate() {
         let Event::Start(Tag::Heading { level, .. }) = event else { continue };
         let text = text_of(&events[at..]);
         let first_choice = anchor_of(&text);
-        let (mut anchor, mut repeats) = (first_choice.clone(), 0);
+        let mut anchor = first_choice.clone();
+        let mut repeats = 0;
         while !taken.insert(anchor.clone()) {
             repeats += 1;
             anchor = format!("{first_choice}-{repeats}");

@@ -30,7 +30,10 @@ pub(crate) struct PageFrame<'a> {
 
 impl PageFrame<'_> {
     pub(crate) fn around(&self, article: &str) -> String {
-        let (top, title, menu, contents) = (self.top, escaped(self.title), self.menu(), self.contents());
+        let top = self.top;
+        let title = escaped(self.title);
+        let menu = self.menu();
+        let contents = self.contents();
         let mut scripts = String::new();
         for script in self.scripts.iter().chain(&["manual.js"]) {
             let _ = writeln!(scripts, "<script src=\"{top}assets/{script}\" defer></script>");
@@ -91,7 +94,8 @@ impl PageFrame<'_> {
         let mut list = String::from("<ul>\n");
         for entry in &group.entries {
             let current = if entry.path == self.path { " aria-current=\"page\"" } else { "" };
-            let (path, label) = (escaped(&entry.path), escaped(&entry.label));
+            let path = escaped(&entry.path);
+            let label = escaped(&entry.label);
             let _ = writeln!(list, "<li><a href=\"{}{path}\"{current}>{label}</a></li>", self.top);
         }
         list + "</ul>\n"

@@ -41,7 +41,8 @@ pub(crate) fn script<'a>(pages: impl Iterator<Item = Page<'a>>, navigation: &Nav
 
 /// The text below each heading, with one line for each paragraph, list item, table row and block of code.
 fn sections(document: &Document<'_>) -> Vec<Value> {
-    let (mut texts, mut is_skipped): (Vec<String>, _) = (Vec::new(), false);
+    let mut texts: Vec<String> = Vec::new();
+    let mut is_skipped = false;
     for event in &document.events {
         if matches!(event, Event::Start(Tag::Heading { .. })) {
             texts.push(String::new());

@@ -123,7 +123,8 @@ pub(crate) fn refused(state: &State) -> Vec<AcmeCertificateView> {
 }
 
 pub(crate) fn describe(state: &State, alias: &str, row: &AcmeCertificate) -> AcmeCertificateView {
-    let (settings, issue) = (&row.settings, row.issue.as_ref());
+    let settings = &row.settings;
+    let issue = row.issue.as_ref();
     let has_it = |node: &NodeId| {
         let record = state.trust.certificates().get(&(*node, alias.to_owned()));
         record.zip(issue).is_some_and(|(record, issue)| record.fingerprint == issue.fingerprint)

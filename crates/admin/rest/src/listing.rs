@@ -51,7 +51,8 @@ pub fn select<R>(
     key: impl for<'a> Fn(&'a R, &str) -> SortKey<'a>,
 ) -> Found<R> {
     if part.sort.is_empty() {
-        let (mut items, mut total) = (Vec::new(), 0);
+        let mut items = Vec::new();
+        let mut total = 0;
         for row in rows {
             if total >= part.skip && items.len() < part.take {
                 items.push(row);

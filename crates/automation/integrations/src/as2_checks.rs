@@ -124,7 +124,8 @@ fn check_settings(
     let is_refused =
         |one: &&Certificate| one.not_after_ms() < now_ms && !settings.accept_expired && !known.contains(one);
     if let Some(expired) = certificates.iter().find(is_refused) {
-        let (subject, day) = (expired.subject(), from_ms(expired.not_after_ms()).strftime("%Y-%m-%d"));
+        let subject = expired.subject();
+        let day = from_ms(expired.not_after_ms()).strftime("%Y-%m-%d");
         let message = format!("{subject} expired on {day}; ask for the current certificate, or set accept_expired");
         return Err(SettingError::new("certificates", message));
     }

@@ -143,7 +143,8 @@ impl As2Client {
         traffic: &Arc<Mutex<As2Traffic>>,
     ) -> Result<(As2Response, Option<As2HttpConnection>), As2HttpError> {
         let As2Request { method, headers, body, reads_body, on_progress } = request;
-        let (sending, receiving) = (Arc::clone(traffic), Arc::clone(traffic));
+        let sending = Arc::clone(traffic);
+        let receiving = Arc::clone(traffic);
         let body = body.map(|chunks| {
             Body::wrap_stream(chunks.inspect_ok(move |chunk| {
                 let mut traffic = sending.lock();
@@ -195,7 +196,8 @@ impl As2Client {
             connection.read_bytes.store(0, Ordering::Relaxed);
             return Ok(connection);
         }
-        let (stream, read_bytes) = (self.route.connect(self.timeout).await?, Arc::new(AtomicUsize::new(0)));
+        let stream = self.route.connect(self.timeout).await?;
+        let read_bytes = Arc::new(AtomicUsize::new(0));
         let stream = ReadLimited { stream, read_bytes: Arc::clone(&read_bytes) };
         let mut builder = http1::Builder::new();
         // Some products copy the folded `Content-Type` of a receipt into the HTTP headers.
@@ -271,7 +273,8 @@ impl Services {
         edges: &[String],
         payload: Payload,
     ) -> Result<As2Client, ServiceError> {
-        let (name, settings) = (partner.name.as_str(), &partner.settings);
+        let name = partner.name.as_str();
+        let settings = &partner.settings;
         recovery::check_contact(&self.log.view().state).map_err(|error| unusable(name, error))?;
         let (key, row) = self.row(Integration::AS2_PARTNER, name)?;
         let build = || -> Result<As2Client, Box<dyn Error>> {

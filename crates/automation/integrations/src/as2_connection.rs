@@ -75,7 +75,8 @@ impl Services {
         // The request has no body that an Edge could read.
         let mut client = self.as2_client(partner, url, edges, Payload::Encrypted)?;
         client.timeout = TEST_TIMEOUT;
-        let (headers, on_progress) = (&Headers::default(), Arc::new(|| ()));
+        let headers = &Headers::default();
+        let on_progress = Arc::new(|| ());
         let request = As2Request { method: Method::GET, headers, body: None, reads_body: false, on_progress };
         Ok(match tokio::time::timeout(TEST_TIMEOUT, client.exchange(request)).await {
             Ok(exchange) => exchange.result.map_err(with_causes).map(|response| response.status),

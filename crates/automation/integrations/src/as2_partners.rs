@@ -275,7 +275,8 @@ mod tests {
             let settings = json!({
                 "their_name": "SHOP", "our_name": "ACME", "account": "shop", "certificates": certificates, "accept_expired": true
             });
-            let (name, settings) = (IntegrationName::parse("shop").unwrap(), serde_json::from_value(settings).unwrap());
+            let name = IntegrationName::parse("shop").unwrap();
+            let settings = serde_json::from_value(settings).unwrap();
             let partner = As2Partner::new(name, Vec::new(), settings, Vec::new()).unwrap();
             assert_eq!(partner.encryption_certificate(0), Some(&Certificate::from_pem(chosen.as_bytes()).unwrap()));
         }

@@ -118,7 +118,8 @@ impl Services {
         partner: &IntegrationName,
         document: Document,
     ) -> Result<(), As2ReceiptError> {
-        let (services, name) = (Arc::clone(&self), partner.clone());
+        let services = Arc::clone(&self);
+        let name = partner.clone();
         let read = tokio::task::spawn_blocking(move || -> Result<_, As2ReceiptError> {
             let partner = services.as2_partner(name.as_str()).map_err(unavailable)?;
             let receipt = partner.read_receipt(&document, now_ms()).map_err(invalid)?;

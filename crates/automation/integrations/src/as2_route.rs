@@ -50,7 +50,9 @@ impl As2Route {
 
     /// `limit` applies to each address or Edge.
     async fn open(&self, limit: Duration) -> Result<Box<dyn As2Stream>, As2ConnectError> {
-        let (host, port, unreachable) = (self.server.host.as_str(), self.server.port, |error| self.unreachable(error));
+        let host = self.server.host.as_str();
+        let port = self.server.port;
+        let unreachable = |error| self.unreachable(error);
         let stream = match &self.path {
             As2Path::Direct => Dialler::default().dial(host, port, limit).await.map_err(unreachable)?,
             As2Path::Proxy(proxy) => proxy.tunnel(&Dialler::default(), host, port, limit).await?,

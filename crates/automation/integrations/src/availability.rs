@@ -223,7 +223,8 @@ impl<'a> SiteAvailability<'a> {
         };
         // The record of logins also tells whether the site is held back. The cause comes last, because tables cut long texts.
         let trouble = self.row.and_then(|row| crate::site_logins::trouble(self.name, row));
-        let (since, line) = (time_in_words(outage.since_ms), line.map(|line| format!(", {line}")).unwrap_or_default());
+        let since = time_in_words(outage.since_ms);
+        let line = line.map(|line| format!(", {line}")).unwrap_or_default();
         format!("down since {since}{line}: {}", trouble.as_deref().unwrap_or(&outage.reason))
     }
 
@@ -279,7 +280,8 @@ impl<'a> SiteAvailability<'a> {
         match (self.awaited_outage(), &self.settings.retry_for) {
             _ if self.is_closed() => waits(),
             (Some(outage), Some(time)) if wait.is_some_and(|wait| self.is_time_up(wait.since_ms)) => {
-                let (name, since) = (self.name, time_in_words(outage.since_ms));
+                let name = self.name;
+                let since = time_in_words(outage.since_ms);
                 let reason =
                     format!("{name} has been down since {since}, and `retry_for={time}` is over: {}", outage.reason);
                 SiteAccess::GiveUp { outage: outage.number, reason }

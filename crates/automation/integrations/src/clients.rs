@@ -135,7 +135,8 @@ impl Services {
         kind: &'static str,
         name: &str,
     ) -> Result<(IntegrationName, Arc<Integration>), ServiceError> {
-        let (state, key) = (self.log.view().state, IntegrationName::parse(name).ok());
+        let state = self.log.view().state;
+        let key = IntegrationName::parse(name).ok();
         let row = key.as_ref().and_then(|key| state.integrations.shared(key)).filter(|row| row.kind == kind).cloned();
         key.zip(row).ok_or_else(|| ServiceError::Missing { kind, name: name.to_owned() })
     }
@@ -240,7 +241,9 @@ impl Services {
 
     fn build(&self, name: &IntegrationName, row: &Integration) -> Result<ServiceClient, Box<dyn Error>> {
         let parts = self.secret(name, row)?;
-        let (secret, urls, pem) = (parts.text(SecretPart::Password), &row.urls, &row.authorities_pem);
+        let secret = parts.text(SecretPart::Password);
+        let urls = &row.urls;
+        let pem = &row.authorities_pem;
         let tls = self.tls(row, &parts)?;
         Ok(match Service::of(row) {
             Some(Service::Site(settings)) => {

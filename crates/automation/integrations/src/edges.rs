@@ -155,7 +155,8 @@ mod tests {
 
     #[test]
     fn an_address_without_tls_gets_no_receipts_through_an_edge() {
-        let (plain, private) = ("http://shop.example/as2", "https://shop.example/mdn");
+        let plain = "http://shop.example/as2";
+        let private = "https://shop.example/mdn";
         let urls = [plain.to_owned()];
         let direct = As2PartnerSettings { receipt_urls: vec![private.to_owned()], ..As2PartnerSettings::default() };
         assert_eq!(receipt_addresses(&urls, &direct), [plain, private]);
@@ -165,7 +166,8 @@ mod tests {
 
     #[test]
     fn an_as2_partner_behind_an_edge_needs_tls_for_everything_that_is_not_encrypted() {
-        let (plain, private) = ("http://shop.example/as2", "https://shop.example/as2");
+        let plain = "http://shop.example/as2";
+        let private = "https://shop.example/as2";
         for (url, skip_encryption, receipt_url, wrong_field) in [
             (plain, false, private, None),
             (private, true, private, None),

@@ -37,7 +37,8 @@ impl Services {
 
     /// The health of the integrations that have been used with their current settings.
     pub fn health(&self) -> BTreeMap<IntegrationName, Health> {
-        let (state, mut used) = (self.log.view().state, self.used.lock());
+        let state = self.log.view().state;
+        let mut used = self.used.lock();
         used.retain(|name, (version, at)| {
             let is_probed =
                 |row: &Integration| ![Integration::SITE, Integration::AS2_PARTNER].contains(&row.kind.as_str());
@@ -100,7 +101,9 @@ impl Services {
     /// Repeats the successful `checks` through each Edge alone. They have used only the first Edge that works, and a partner that does not
     /// admit the others would otherwise be noticed only during an outage.
     pub async fn test_each_edge(&self, name: &IntegrationName, row: &Integration, checks: &[Check]) -> Vec<Check> {
-        let (name, edges, mut further) = (name.as_str(), edges_of(row), Vec::new());
+        let name = name.as_str();
+        let edges = edges_of(row);
+        let mut further = Vec::new();
         if edges.len() < 2 {
             return further;
         }
@@ -117,8 +120,8 @@ impl Services {
                     self.test_as2_partner(name, server, only).await.map_err(|error| error.to_string())
                 };
                 let through = |text: String| format!("through {edge}: {text}");
-                let (result, took_ms) =
-                    (tested.map(through).map_err(|text| through(text).into()), started.elapsed().as_millis() as u64);
+                let result = tested.map(through).map_err(|text| through(text).into());
+                let took_ms = started.elapsed().as_millis() as u64;
                 further.push(Check { server: server.clone(), result, took_ms });
             }
         }

@@ -66,7 +66,8 @@ struct Notice {
 }
 
 fn beginning(site: &SiteAvailability<'_>, outage: &SiteOutage) -> Notice {
-    let (name, since) = (site.name, time_in_words(outage.since_ms));
+    let name = site.name;
+    let since = time_in_words(outage.since_ms);
     let effect = match &site.settings.retry_for {
         Some(time) => {
             let line = site.line_length().in_words().map(|line| format!(" Now {line}.")).unwrap_or_default();
@@ -82,7 +83,8 @@ fn beginning(site: &SiteAvailability<'_>, outage: &SiteOutage) -> Notice {
 }
 
 fn refusal(site: &SiteAvailability<'_>, outage: &SiteOutage) -> Notice {
-    let (name, since) = (site.name, time_in_words(outage.since_ms));
+    let name = site.name;
+    let since = time_in_words(outage.since_ms);
     let line = site.line_length().in_words().map(|line| format!(" Now {line}.")).unwrap_or_default();
     let text = format!(
         "{name} has been down since {since}, and waiting will probably not help: {}. \
@@ -93,7 +95,9 @@ fn refusal(site: &SiteAvailability<'_>, outage: &SiteOutage) -> Notice {
 }
 
 fn end(site: &SiteAvailability<'_>, outage: &SiteOutage, ended_ms: u64) -> Notice {
-    let (name, since, until) = (site.name, time_in_words(outage.since_ms), time_in_words(ended_ms));
+    let name = site.name;
+    let since = time_in_words(outage.since_ms);
+    let until = time_in_words(ended_ms);
     let line = site.line_length().in_words().map(|line| format!(" Now {line}.")).unwrap_or_default();
     let text = format!(
         "{name} answers again. It was down from {since} until {until}.{line} \

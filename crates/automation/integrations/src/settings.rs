@@ -140,7 +140,8 @@ pub fn check_keys(state: &State, references: &[Reference]) -> Result<(), Setting
 pub fn detail(state: &State, name: &IntegrationName, row: &Integration) -> Option<String> {
     match Service::of(row)? {
         Service::PgpKey(_) => {
-            let (key, kind) = (public_key(row)?, if row.secret.is_some() { "private" } else { "public" });
+            let key = public_key(row)?;
+            let kind = if row.secret.is_some() { "private" } else { "public" };
             let until = key.expires_ms().map(|at_ms| format!(", valid until {}", from_ms(at_ms).strftime("%Y-%m-%d")));
             Some(format!("{kind} key {} of {}{}", key.fingerprint(), key.user(), until.unwrap_or_default()))
         }

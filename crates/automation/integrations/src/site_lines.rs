@@ -79,7 +79,8 @@ impl<'a> Line<'a> {
 
     /// All waiting events, or during an outage those whose time is up.
     fn leaving(&self, outage: Option<&SiteOutage>) -> impl Iterator<Item = &'a EventRecord> {
-        let (site, is_down) = (self.site, outage.is_some());
+        let site = self.site;
+        let is_down = outage.is_some();
         let examined = if is_down && !site.is_time_up(0) { 0 } else { usize::MAX };
         let is_up = move |event: &EventRecord| event.site_wait().is_some_and(|wait| site.is_time_up(wait.since_ms));
         self.state.queue.waiting_for(site.name).take(examined).filter(move |event| !is_down || is_up(event))

@@ -52,7 +52,8 @@ pub(crate) fn is_held_back(row: &SiteState) -> bool {
 
 /// A human-readable description of a site's last failure.
 pub(crate) fn trouble(name: &IntegrationName, row: &SiteState) -> Option<String> {
-    let (failure, time) = (row.failure.as_ref()?, time_in_words);
+    let failure = row.failure.as_ref()?;
+    let time = time_in_words;
     Some(match row.held_until_ms().filter(|until_ms| *until_ms > now_ms()) {
         Some(until_ms) => format!(
             "{name} is held back until {}, so that the partner does not lock the account: {}. Change the site's secret, or run 'flotilla integration test {name}'",
@@ -83,7 +84,8 @@ impl Services {
         turns: LoginTurns,
         asked_ms: u64,
     ) -> Result<Login<'_>, ConnectError> {
-        let (mut login, began_ms) = (Login::new(self, name, site.version), now_ms());
+        let mut login = Login::new(self, name, site.version);
+        let began_ms = now_ms();
         while let Some(row) = login.row() {
             let is_held = match caller {
                 LoginPurpose::Step | LoginPurpose::StepWithNewLogin | LoginPurpose::Probe => is_held_back(&row),

@@ -65,7 +65,8 @@ impl Default for SitePools {
 
 impl PoolEntry {
     fn new(name: &IntegrationName, unsettled: &Arc<UnsettledSites>) -> Self {
-        let (name, unsettled) = (name.clone(), Arc::clone(unsettled));
+        let name = name.clone();
+        let unsettled = Arc::clone(unsettled);
         let pool = ConnectionPool::new(0, move || {
             unsettled.names.lock().insert(name.clone());
             unsettled.added.notify_one();
@@ -84,7 +85,8 @@ impl PoolEntry {
             Some(Service::Site(settings)) => flotilla_sites::connections_limit(&settings),
             _ => None,
         };
-        (self.version, self.shared_limit) = (version, limit);
+        self.version = version;
+        self.shared_limit = limit;
         self.pool.retire_connections();
         let capacity = if limit.is_some() { 0 } else { CONNECTIONS_DEFAULT };
         self.pool.set_capacity(capacity as usize);
@@ -151,7 +153,8 @@ impl Services {
         let mut entries = self.pools.entries.lock();
         let state = self.log.view().state;
         let is_isolated = state.is_isolated();
-        let (mut idle_left, mut has_shared_idle) = (IDLE_MAX, false);
+        let mut idle_left = IDLE_MAX;
+        let mut has_shared_idle = false;
         entries.retain(|name, entry| {
             entry.refresh(name, &state);
             // Idle connections may be the cause of another node's failure, if the server limits the sessions of an account.

@@ -71,7 +71,8 @@ impl Services {
 
     /// The number of failures in the site's outage, if steps wait for its end.
     fn awaited_failures(&self, name: &str) -> Option<u64> {
-        let (state, name) = (self.log.view().state, IntegrationName::parse(name).ok()?);
+        let state = self.log.view().state;
+        let name = IntegrationName::parse(name).ok()?;
         let outage = state.integrations.site_states().get(&name)?.open_outage()?;
         SiteAvailability::of(&state, &name, now_ms()).has_retry_time().then_some(outage.failures)
     }
@@ -79,8 +80,10 @@ impl Services {
     async fn connect_once(&self, name: &str, caller: LoginPurpose) -> Result<Session, ConnectError> {
         let failures = self.awaited_failures(name);
         // Waiting for a slot can take a long time, so read the settings and claim the login turn afterwards.
-        let (asked_ms, mut slot) = (now_ms(), self.slot(name, caller).await?);
-        let ((key, row), site) = (self.row(Integration::SITE, name)?, self.site(name)?);
+        let asked_ms = now_ms();
+        let mut slot = self.slot(name, caller).await?;
+        let (key, row) = self.row(Integration::SITE, name)?;
+        let site = self.site(name)?;
         if caller == LoginPurpose::Step && site.check_idle_connection(&mut slot).await {
             self.check_not_held_back(&key)?;
             return Ok(site.connect_in(slot).await?);
@@ -140,8 +143,10 @@ impl Services {
 
     /// Logs in at one of a site's addresses, checks the folders that routes use, and logs out again.
     pub(crate) async fn test_site(&self, name: &str, url: &str) -> Result<String, ConnectError> {
-        let (asked_ms, slot) = (now_ms(), self.slot(name, LoginPurpose::Operator).await?);
-        let ((key, row), site) = (self.row(Integration::SITE, name)?, self.site(name)?);
+        let asked_ms = now_ms();
+        let slot = self.slot(name, LoginPurpose::Operator).await?;
+        let (key, row) = self.row(Integration::SITE, name)?;
+        let site = self.site(name)?;
         let login = self.begin_login(key, &row, LoginPurpose::Operator, LoginTurns::of(&site), asked_ms).await?;
         let uses = uses_of_site(&self.log.view().state, name);
         let tested = site.test_for_uses(slot, url, &uses).await;
@@ -159,7 +164,8 @@ impl Services {
     }
 
     async fn slot(&self, name: &str, caller: LoginPurpose) -> Result<Slot, ConnectError> {
-        let ((key, _), site) = (self.row(Integration::SITE, name)?, self.site(name)?);
+        let (key, _) = self.row(Integration::SITE, name)?;
+        let site = self.site(name)?;
         let pool = self.pool_of(&key, &site);
         if caller == LoginPurpose::Operator {
             let slot = pool.slot_within(site.timeout().max(LONG_WAIT)).await;

@@ -106,7 +106,8 @@ mod tests {
             ("the demand falls, but is not met", 4, (2, 4), (2, 2), (3, 4), false, 2, false),
             ("the node no longer waits", 1, (0, 1), (1, 1), (0, 1), false, 0, true),
         ] {
-            let (own, other) = (share(held, wanted), share(other_held, other_wanted));
+            let own = share(held, wanted);
+            let other = share(other_held, other_wanted);
             let situation = SlotSituation { limit, own: Some(&own), others: vec![&other], needed, useful };
             let planned = situation.capacity(is_turn_over);
             assert_eq!((planned, situation.needs_request(planned)), (capacity, needs_request), "{case}");

@@ -29,7 +29,8 @@ impl PoolEntry {
     fn plan(&mut self, row: Option<&SiteSlots>, request: &mut SlotRequest) -> (bool, bool) {
         let own = row.and_then(|row| row.share_of(request.node, request.session));
         let Some(limit) = self.shared_limit else { return (own.is_some(), false) };
-        let (pool, before) = (&self.pool, self.pool.usage());
+        let pool = &self.pool;
+        let before = self.pool.usage();
         let situation = SlotSituation {
             limit,
             own,
@@ -60,7 +61,8 @@ impl PoolEntry {
 
 impl Services {
     pub(crate) async fn share_slots(&self, session: SessionId) {
-        let (mut seen, mut swept_at) = (self.log.view().state.integrations.site_slots().clone(), Instant::now());
+        let mut seen = self.log.view().state.integrations.site_slots().clone();
+        let mut swept_at = Instant::now();
         loop {
             let mut names = std::mem::take(&mut *self.pools.unsettled.names.lock());
             let rows = self.log.view().state.integrations.site_slots().clone();

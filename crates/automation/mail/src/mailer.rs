@@ -171,8 +171,8 @@ impl Mailer {
     async fn connect(&self, relay: &Relay) -> Result<AsyncSmtpConnection, MailError> {
         let Some(user) = &self.settings.user else { return self.open(relay).await };
         let Some(tokens) = &self.tokens else {
-            let (mut connection, credentials) =
-                (self.open(relay).await?, Credentials::new(user.clone(), self.password.to_string()));
+            let mut connection = self.open(relay).await?;
+            let credentials = Credentials::new(user.clone(), self.password.to_string());
             self.run(relay, SmtpStage::Login, connection.auth(DEFAULT_MECHANISMS, &credentials)).await?;
             return Ok(connection);
         };
@@ -272,7 +272,8 @@ impl Mailer {
             SmtpStage::Sender => ("the sender", permanent, "; check the `from` and `user` settings"),
             SmtpStage::Mail => ("the delivery", permanent, ""),
         };
-        let (server, reason) = (relay.name(), printable(&reason) + fix);
+        let server = relay.name();
+        let reason = printable(&reason) + fix;
         Err(if refused {
             MailError::Refused { server, stage, reason }
         } else {

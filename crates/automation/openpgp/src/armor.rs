@@ -116,11 +116,13 @@ impl<'a> Armor<'a> {
                 self.pass_over(&line)?;
                 continue;
             };
-            let (before, label) = (&line[..at], &line[at + BEGIN.len()..]);
+            let before = &line[..at];
+            let label = &line[at + BEGIN.len()..];
             self.pass_over(before)?;
             let (label, rest) = label.split_at(position(label, DASHES).ok_or(PgpError::Damaged)?);
             self.quote = if before.iter().all(|byte| is_blank(*byte)) { before.to_vec() } else { Vec::new() };
-            (self.rest, self.section) = (rest[DASHES.len()..].to_vec(), ArmorSection::Headers);
+            self.rest = rest[DASHES.len()..].to_vec();
+            self.section = ArmorSection::Headers;
             return Ok(Some(match label {
                 b"SIGNED MESSAGE" => Block::Cleartext,
                 b"SIGNATURE" => Block::Signature,
@@ -174,7 +176,8 @@ impl<'a> Armor<'a> {
 
     /// Adds the data of one line to `encoded`.
     fn read_line(&mut self) -> io::Result<()> {
-        let (line, damaged) = (self.piece()?, || io::Error::other("the armour is damaged"));
+        let line = self.piece()?;
+        let damaged = || io::Error::other("the armour is damaged");
         if line.is_empty() {
             // GnuPG does not require the last line either.
             let has_checksum = matches!(self.section, ArmorSection::Checksum(_));
@@ -193,7 +196,8 @@ impl<'a> Armor<'a> {
                 (b'-', _) => {
                     let label = line[at..].strip_prefix(END).ok_or_else(damaged)?;
                     let end = position(label, DASHES).ok_or_else(damaged)? + DASHES.len();
-                    (self.rest, self.section) = (label[end..].to_vec(), ArmorSection::Outside);
+                    self.rest = label[end..].to_vec();
+                    self.section = ArmorSection::Outside;
                     return Ok(());
                 }
                 (_, section) if is_blank(byte) => section,

@@ -18,7 +18,9 @@ pub(crate) struct Cleartext {
 impl Cleartext {
     /// Reads from the block's first line up to the start of its signatures.
     pub(crate) fn read(armor: &mut Armor<'_>, unix_line_ends: bool) -> Result<Self, PgpError> {
-        let (mut cleartext, mut is_in_headers, mut left) = (Self::default(), true, BYTES_MAX);
+        let mut cleartext = Self::default();
+        let mut is_in_headers = true;
+        let mut left = BYTES_MAX;
         if !armor.text_line(left)?.trim_ascii().is_empty() {
             return Err(PgpError::Damaged);
         }

@@ -65,7 +65,8 @@ impl Layers {
         {
             return Err(PgpError::Unsupported("has more than 16 signatures"));
         }
-        let (mut buffer, mut left) = (vec![0; 64 << 10], bytes_max);
+        let mut buffer = vec![0; 64 << 10];
+        let mut left = bytes_max;
         loop {
             self.renew();
             let length = message.read(&mut buffer).map_err(|_| PgpError::Damaged)?;

@@ -92,7 +92,9 @@ impl<'a, R: Read> Contents<'a, R> {
 }
 
 fn announcement(key: &dyn SigningKey, config: &SignatureConfig) -> OnePassSignature {
-    let (kind, hash, algorithm) = (SignatureType::Binary, config.hash_alg, config.pub_alg);
+    let kind = SignatureType::Binary;
+    let hash = config.hash_alg;
+    let algorithm = config.pub_alg;
     match (&config.version_specific, key.fingerprint()) {
         (SignatureVersionSpecific::V6 { salt }, Fingerprint::V6(fingerprint)) => {
             OnePassSignature::v6(kind, hash, algorithm, salt.clone(), fingerprint)

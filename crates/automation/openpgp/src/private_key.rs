@@ -159,7 +159,9 @@ fn date_self_signatures(key: &mut SignedSecretKey, now: Timestamp) -> Result<(),
         }
         Ok(config)
     };
-    let (secret, public, password) = (&key.primary_key, key.primary_key.public_key(), Password::empty());
+    let secret = &key.primary_key;
+    let public = key.primary_key.public_key();
+    let password = Password::empty();
     for user in &mut key.details.users {
         for signature in &mut user.signatures {
             *signature = dated(signature)?

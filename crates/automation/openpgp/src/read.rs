@@ -103,7 +103,8 @@ pub fn verify_detached(
         return Err(PgpError::NotASignature);
     }
     guarded(|| {
-        let (mut armor, mut packets) = (Armor::new(&mut signature)?, Vec::new());
+        let mut armor = Armor::new(&mut signature)?;
+        let mut packets = Vec::new();
         while let Some(block) = armor.next_block().map_err(|_| PgpError::NotASignature)? {
             if matches!(block, Block::Cleartext | Block::Key) {
                 return Err(PgpError::NotASignature);
@@ -126,7 +127,8 @@ fn read_only_message(
     read: impl FnOnce(&mut Armor<'_>, Block) -> Result<Opened, PgpError>,
 ) -> Result<Opened, PgpError> {
     guarded(|| {
-        let (mut armor, mut has_key) = (Armor::new(input)?, false);
+        let mut armor = Armor::new(input)?;
+        let mut has_key = false;
         let mut next_message = |armor: &mut Armor<'_>| loop {
             match armor.next_block()? {
                 // Mail programs attach the sender's key.
@@ -211,7 +213,8 @@ fn verify_cleartext(
     signed_by: &[PublicKey],
     options: ReadOptions,
 ) -> Result<Opened, PgpError> {
-    let (cleartext, mut packets) = (Cleartext::read(armor, options.unix_line_ends)?, Vec::new());
+    let cleartext = Cleartext::read(armor, options.unix_line_ends)?;
+    let mut packets = Vec::new();
     armor.take(DETACHED_BYTES_MAX as u64).read_to_end(&mut packets).map_err(|_| PgpError::Damaged)?;
     let signatures = signatures(&packets).ok_or(PgpError::Damaged)?;
     let signer = verify_contents(&mut cleartext.signed.as_slice(), &signatures, signed_by)?;
@@ -256,7 +259,8 @@ fn accepted<'s, 'k>(
 ) -> Result<(usize, &'k PublicKey, &'k Component), PgpError> {
     let mut error = None;
     for (index, signature) in signatures.enumerate() {
-        let (ids, fingerprints) = (signature.issuer_key_id(), signature.issuer_fingerprint());
+        let ids = signature.issuer_key_id();
+        let fingerprints = signature.issuer_fingerprint();
         let is_issuer =
             |component: &&Component| ids.contains(&&component.id) || fingerprints.contains(&&component.fingerprint);
         for key in signed_by {

@@ -97,7 +97,8 @@ pub(crate) struct Validity {
 
 impl Validity {
     pub(crate) fn of(signed: &SignedPublicKey) -> Result<Self, PgpError> {
-        let (key, details) = (&signed.primary_key, &signed.details);
+        let key = &signed.primary_key;
+        let details = &signed.details;
         let users = details.users.iter().filter_map(|user| {
             let genuine = |signature: &&Signature| signature.verify_certification(key, Tag::UserId, &user.id).is_ok();
             let latest = newest(user.signatures.iter().filter(genuine))?;

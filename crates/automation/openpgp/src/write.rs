@@ -46,7 +46,8 @@ pub fn encrypt(
         let all_accept =
             |accepts: fn(&Signature) -> bool| to.iter().all(|key| key.validity.preferences.iter().any(accepts));
         let cipher = if all_accept(|key| key.preferred_symmetric_algs().contains(&AES256)) { AES256 } else { AES128 };
-        let (session_key, mut recipients) = (cipher.new_session_key(OsRng), Vec::new());
+        let session_key = cipher.new_session_key(OsRng);
+        let mut recipients = Vec::new();
         for key in to {
             let primary = &key.signed.primary_key;
             let packet = match &key.validity.choose(KeyUsage::Encrypt, now_ms, &|_| true)?.subkey {
@@ -113,7 +114,8 @@ impl<R: Read> Serialize for Streamed<R> {
 
 fn write_message(packets: impl Read, output: &mut dyn Write, armor: bool) -> Result<(), PgpError> {
     // The armour is written line by line, so buffer the output.
-    let (packets, mut output) = (Streamed(RefCell::new(packets)), BufWriter::with_capacity(64 << 10, output));
+    let packets = Streamed(RefCell::new(packets));
+    let mut output = BufWriter::with_capacity(64 << 10, output);
     let written = if armor {
         armor::write(&packets, BlockType::Message, &mut output, None, true)
     } else {

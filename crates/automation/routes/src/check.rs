@@ -33,7 +33,8 @@ pub fn check_release(change: &StepChange, formats: Release) -> Result<(), Settin
 }
 
 pub(crate) fn example(path: &str) -> Option<WorkFile> {
-    let (account, path) = (AccountName::parse("account").ok()?, FilePath::parse(path).ok()?);
+    let account = AccountName::parse("account").ok()?;
+    let path = FilePath::parse(path).ok()?;
     Some(WorkFile {
         account,
         file: FileSubject { path, blob: BlobId(0), length: 0, sha256: Sha256([0; 32]), transfer: TransferId(0) },
@@ -43,7 +44,8 @@ pub(crate) fn example(path: &str) -> Option<WorkFile> {
 /// Checks that each step is allowed at its position.
 pub fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), OrderError> {
     crate::kinds::check_answers(kind, steps)?;
-    let (mut has_files, mut has_branch) = (kind.is_of_files(), false);
+    let mut has_files = kind.is_of_files();
+    let mut has_branch = false;
     for (position, step) in steps.iter().enumerate() {
         let starts_schedule = position == 0 && kind.schedule_name().is_some();
         let next = StepEffects::of(step).next;

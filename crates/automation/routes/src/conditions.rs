@@ -37,7 +37,10 @@ struct Comparison<'a> {
 
 /// The alternatives of an operand, each with the text that is written outside of its placeholders.
 fn alternatives(operand: &str) -> Vec<(&str, String)> {
-    let (mut all, mut start, mut written, mut is_inside) = (Vec::new(), 0, String::new(), false);
+    let mut all = Vec::new();
+    let mut start = 0;
+    let mut written = String::new();
+    let mut is_inside = false;
     for (at, character) in operand.char_indices() {
         match character {
             // The second brace of `{{` ends what the first one has begun.
@@ -60,7 +63,8 @@ impl<'a> Comparison<'a> {
         let (name, rest) = text.split_at(text.find(['=', '!', '~', '<', '>'])?);
         let (operand, operator) =
             OPERATORS.into_iter().find_map(|(sign, operator)| Some((rest.strip_prefix(sign)?, operator)))?;
-        let (name, operand) = (name.trim(), operand.trim());
+        let name = name.trim();
+        let operand = operand.trim();
         // `=>` and `<>` are mistakes, and not texts that begin with a sign.
         (is_variable_name(name) && !operand.is_empty() && !operand.starts_with(['=', '<', '>', '~'])).then_some(Self {
             name,

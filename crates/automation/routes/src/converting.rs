@@ -27,7 +27,8 @@ pub(crate) fn may_convert_twice(steps: &[Step], patterns: &[String]) -> bool {
 
 /// The examples of names have `filler` in place of each `*`.
 fn check_with_example(steps: &[Step], account: &str, filler: &str) -> Result<(), OrderError> {
-    let (mut are_found_again, mut selection) = (false, None::<SelectStep>);
+    let mut are_found_again = false;
+    let mut selection = None::<SelectStep>;
     for (position, step) in steps.iter().enumerate() {
         match StepChange::of(step) {
             Some(StepChange::Convert(step)) if are_found_again && step.is_in_place() => {

@@ -25,7 +25,8 @@ pub fn listed_weekdays(text: &str) -> Option<String> {
     let mut days = Vec::new();
     for part in text.split(',') {
         let (first, last) = part.split_once('-').unwrap_or((part, part));
-        let (first, last) = (number(first)?, number(last)?);
+        let first = number(first)?;
+        let last = number(last)?;
         days.extend((0..=(last + 7 - first) % 7).map(|step| WEEKDAYS[(first + step) % 7]));
     }
     Some(days.join(","))
@@ -69,7 +70,8 @@ pub fn next_deadlines(
     count: usize,
 ) -> Result<Vec<jiff::Zoned>, SettingError> {
     let local = zone(rule.time_zone.as_deref())?;
-    let (time_zone, table) = (local.time_zone(), timetable(rule, local, holidays(state, rule)?)?);
+    let time_zone = local.time_zone();
+    let table = timetable(rule, local, holidays(state, rule)?)?;
     let times = std::iter::successors(table.next_after(now_ms), |due_ms| table.next_after(*due_ms));
     Ok(times.take(count).map(|due_ms| flotilla_clock::from_ms(due_ms).to_zoned(time_zone.clone())).collect())
 }
@@ -139,7 +141,8 @@ impl DeadlinePlanner {
             return Vec::new();
         }
         self.follow_changes(state);
-        let (mut plans, mut unsettled) = (Vec::new(), Vec::new());
+        let mut plans = Vec::new();
+        let mut unsettled = Vec::new();
         while plans.len() < most
             && self.upcoming.first().is_some_and(|(next_ms, _)| *next_ms <= now_ms)
             && let Some((next_ms, account)) = self.upcoming.pop_first()
@@ -169,7 +172,8 @@ impl DeadlinePlanner {
     fn follow_changes(&mut self, state: &State) {
         let mut changed = follow(&mut self.accounts, state.partners.accounts());
         for watch in follow(&mut self.watches, state.expectations.watches()) {
-            let (exists, (account, key)) = (self.watches.contains(&watch), watch);
+            let exists = self.watches.contains(&watch);
+            let (account, key) = watch;
             let keys = self.watched.entry(account.clone()).or_default();
             if exists {
                 keys.insert(key);
@@ -216,7 +220,8 @@ impl DeadlinePlanner {
         now_ms: u64,
     ) -> Vec<(ExpectationKey, Option<DeadlinePlan>)> {
         self.reads_total += 1;
-        let (mut due, exists) = (Vec::new(), self.accounts.contains(account));
+        let mut due = Vec::new();
+        let exists = self.accounts.contains(account);
         for (key, row) in expectations::expectations_for(state, account).filter(|(_, row)| exists && !row.is_paused) {
             let watch = state.expectations.deadline_watch(&(account.clone(), key.clone()), row);
             let mut plan = self.plan(state, row, watch, now_ms);

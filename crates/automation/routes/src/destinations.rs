@@ -124,7 +124,9 @@ impl SendStep {
     }
 
     pub(crate) fn dry_run_of_destinations(&self, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {
-        let (mut clauses, mut lines, mut problem) = (Vec::new(), Vec::new(), None);
+        let mut clauses = Vec::new();
+        let mut lines = Vec::new();
+        let mut problem = None;
         for (destination, step) in &self.destinations() {
             let paths = Naming::of(step, run.values.files.len()).paths(&run.values)?;
             let files = match paths.as_slice() {
@@ -206,7 +208,8 @@ mod tests {
 
     #[test]
     fn the_dry_run_names_the_file_at_each_destination() {
-        let (state, owner) = (with_accounts(1), account(0));
+        let state = with_accounts(1);
+        let owner = account(0);
         let mut plan = Plan::new(&state, &owner, example("out/pay.xml").map(|one| one.file), 1, 0);
         let forecast = plan.advance(&send("site=a sites=b accounts=host folders=b=in/{stem} name={counter:2}.xml"));
         assert_eq!(

@@ -30,7 +30,8 @@ impl Findings {
 
 fn files_of(state: &State, settings: &ExpectationSettings, findings: &mut Findings) -> ExpectedFiles {
     let ExpectationSettings { min_bytes, max_bytes, .. } = *settings;
-    let (kind, count) = (ExpectationKind::from(settings.kind), settings.count.unwrap_or(1));
+    let kind = ExpectationKind::from(settings.kind);
+    let count = settings.count.unwrap_or(1);
     let folder = settings.folder.as_deref().unwrap_or_default().trim_matches('/');
     let is_temporary = |name: &&String| kind == ExpectationKind::Arrive && files::temporary_names(state).contain(name);
     for name in settings.names.iter().filter(is_temporary) {

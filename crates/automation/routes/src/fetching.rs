@@ -54,7 +54,8 @@ pub(crate) fn check_fetch(step: &FetchStep) -> Result<(), SettingError> {
     let Some(move_to) = step.move_to.as_deref().map(|pattern| pattern.trim_matches('/')) else { return Ok(()) };
     // Many servers ignore case.
     let folder = step.folder.as_deref().unwrap_or_default().trim_matches('/').to_lowercase();
-    let (archive, move_to) = (archive_of(move_to).to_lowercase(), move_to.to_lowercase());
+    let archive = archive_of(move_to).to_lowercase();
+    let move_to = move_to.to_lowercase();
     let why = if step.deletes {
         "choose either deletes or move_to"
     } else if move_to.is_empty() || move_to == folder {

@@ -74,7 +74,8 @@ impl SchedulePlanner {
     /// Reads the schedules again whose settings may have changed.
     fn follow_settings(&mut self, state: &State) {
         let calendars = state.integrations.digest();
-        let (own, shared) = (state.routes.kind_routes().digest(), state.routes.shared_routes().digest());
+        let own = state.routes.kind_routes().digest();
+        let shared = state.routes.shared_routes().digest();
         let digests = [state.clock_corrections(), own, shared, calendars];
         let changed = follow(&mut self.accounts, state.partners.accounts());
         if self.digests == digests {
@@ -133,7 +134,8 @@ impl SchedulePlanner {
 
     /// A schedule keeps its position until the state shows that it has fired, because the command may be rejected or lost.
     fn firings(&mut self, state: &State, nodes: &[NodeId], now_ms: u64, most: usize) -> Vec<ScheduleCommand> {
-        let (mut commands, mut unsettled) = (Vec::new(), Vec::new());
+        let mut commands = Vec::new();
+        let mut unsettled = Vec::new();
         while commands.len() < most
             && self.upcoming.first().is_some_and(|(next_ms, _)| *next_ms <= now_ms)
             && let Some((_, key)) = self.upcoming.pop_first()

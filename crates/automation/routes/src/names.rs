@@ -76,7 +76,8 @@ pub(crate) fn abridged(path: &str) -> String {
     if path.len() <= 2 * SHOWN_BYTES {
         return path.to_owned();
     }
-    let (head, tail) = (path.floor_char_boundary(SHOWN_BYTES), path.floor_char_boundary(path.len() - SHOWN_BYTES));
+    let head = path.floor_char_boundary(SHOWN_BYTES);
+    let tail = path.floor_char_boundary(path.len() - SHOWN_BYTES);
     format!("{}…{}", &path[..head], &path[tail..])
 }
 

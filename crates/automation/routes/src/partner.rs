@@ -37,7 +37,8 @@ enum ValueError {
 type Lookup<'a> = dyn FnMut(&Filtered<'_>, Place) -> Result<String, ValueError> + 'a;
 
 fn replace_in_text(text: &str, place: Option<Place>, lookup: &mut Lookup<'_>) -> Result<String, ValueError> {
-    let (mut replaced, mut rest) = (String::new(), text);
+    let mut replaced = String::new();
+    let mut rest = text;
     while let Some(start) = rest.find('{') {
         let Some(behind) = rest[start..].strip_prefix(PARTNER) else {
             let end = start + if rest[start..].starts_with("{{") { 2 } else { 1 };

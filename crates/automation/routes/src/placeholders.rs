@@ -83,7 +83,8 @@ pub(crate) fn value_name(placeholder: &str) -> Option<&str> {
 
 impl<'a> Placeholders<'a> {
     pub fn of(event: &'a EventRecord, files: &'a [WorkFile], lookups: &'a Lookups) -> Self {
-        let (account, at_ms) = (event.account.as_str(), event.occurred_ms());
+        let account = event.account.as_str();
+        let at_ms = event.occurred_ms();
         Self { account, event: event.run_id().0, at_ms, files, lookups: Some(lookups), ..Self::default() }
     }
 
@@ -104,7 +105,8 @@ impl<'a> Placeholders<'a> {
             length if length <= bytes_max => Ok(text),
             _ => Err(NamingError::TooLong { pattern: abridged(pattern), bytes_max }),
         };
-        let (mut text, mut rest) = (String::new(), pattern);
+        let mut text = String::new();
+        let mut rest = pattern;
         while let Some((before, behind)) = rest.split_once('{') {
             text += before;
             if let Some(behind) = behind.strip_prefix('{') {

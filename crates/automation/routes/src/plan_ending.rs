@@ -34,7 +34,8 @@ impl Ending {
 
     /// Notes a step that worked on `files` and found or named `shown`. Returns the words for where it leaves new files.
     pub(crate) fn follow(&mut self, step: &StepChange, files: &[WorkFile], shown: &[WorkFile]) -> &'static str {
-        let (count, effects) = (self.originals.len(), step.effects());
+        let count = self.originals.len();
+        let effects = step.effects();
         match (effects.next, step.declaration().target()) {
             (NextFiles::Selected, _) => {
                 self.has_results = false;

@@ -47,7 +47,8 @@ impl Visit<'_> {
 fn starting_steps(route: &Route) -> Vec<(usize, PublishStep, bool)> {
     let is_certain =
         |(position, step): &(usize, &Step)| **step != Step::OnFailure && (*position == 0 || step.kind() != "when");
-    let (mut found, mut keeps_name) = (Vec::new(), true);
+    let mut found = Vec::new();
+    let mut keeps_name = true;
     for (position, step) in route.steps.iter().enumerate().take_while(is_certain) {
         if let Some(StepChange::Publish(publish)) = StepChange::of(step)
             && publish.starts_route

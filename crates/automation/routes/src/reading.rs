@@ -40,7 +40,8 @@ fn problem_of_when(steps: &[Step], position: usize, step: &WhenStep) -> Option<&
 /// Refuses a value that no earlier step reads, and steps that read or test values at a wrong place.
 pub(crate) fn check_values(steps: &[Step]) -> Result<(), OrderError> {
     // The values of selected files say nothing about the files of a later selection.
-    let (mut known, mut of_selected) = (BTreeSet::<String>::new(), None::<BTreeSet<String>>);
+    let mut known = BTreeSet::<String>::new();
+    let mut of_selected = None::<BTreeSet<String>>;
     for (position, step) in steps.iter().enumerate() {
         let Some(change) = StepChange::of(step) else { continue };
         let wrong = |problem: &str| Err(OrderError::at(position, format!("{} {problem}", step.kind())));

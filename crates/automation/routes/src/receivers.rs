@@ -46,7 +46,8 @@ fn with_values(
     text: &str,
     value: impl Fn(&Filtered<'_>, Option<&str>) -> Result<String, PublishError>,
 ) -> Result<String, PublishError> {
-    let (mut replaced, mut rest) = (String::new(), text);
+    let mut replaced = String::new();
+    let mut rest = text;
     while let Some(start) = rest.find('{') {
         if !rest[start + 1..].starts_with(RECEIVER) {
             let end = start + if rest[start..].starts_with("{{") { 2 } else { 1 };
@@ -103,7 +104,8 @@ impl PublishStep {
         let mut taken = BTreeSet::new();
         let place = |index: usize| -> Result<PublishedFile, PublishError> {
             let receiver = self.receiver(state, values, index)?;
-            let (account, path) = (receiver.name.clone(), self.path(state, &receiver.name, values, index)?);
+            let account = receiver.name.clone();
+            let path = self.path(state, &receiver.name, values, index)?;
             // Files of the same step never replace each other.
             let replaces = self.replaces && taken.insert((account.clone(), path.clone()));
             Ok(PublishedFile { position: index as u32, account, incarnation: receiver.incarnation(), path, replaces })
@@ -200,7 +202,8 @@ pub fn unpublished_in_words(failures: &[(&FilePath, String)], count: usize) -> S
 
 /// The reason for which the state would refuse the file.
 fn refusal(step: &PublishStep, run: &Rehearsal<'_>, file: &PublishedFile, length: u64) -> Option<String> {
-    let (state, PublishedFile { account, path, .. }) = (run.state, file);
+    let state = run.state;
+    let PublishedFile { account, path, .. } = file;
     if let Err(rejection) = state.check_target(account, path, length) {
         return Some(rejection.to_string());
     }
@@ -227,10 +230,13 @@ fn steps_in_words(run: &Rehearsal<'_>, file: &PublishedFile, length: u64) -> Opt
 }
 
 pub(crate) fn dry_run(step: &PublishStep, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {
-    let (files, mut lines, mut failures) = (run.values.files, Vec::new(), Vec::new());
+    let files = run.values.files;
+    let mut lines = Vec::new();
+    let mut failures = Vec::new();
     let mut steps = None;
     for (one, place) in files.iter().zip(step.places(run.state, &run.values)) {
-        let (path, length) = (&one.file.path, one.file.length);
+        let path = &one.file.path;
+        let length = one.file.length;
         let file = match place {
             Ok(file) => file,
             // The plan knows which of these errors only mean that a dry run reads no contents.

@@ -50,11 +50,15 @@ pub fn deletions(state: &State, account: &AccountName, steps: &[Step], now_ms: u
     }
     let mut plan = Plan::new(state, account, None, 0, now_ms).of_route(steps);
     // The run's files, by the paths they have now (a planned move does not update them). `None` while the run works on its own results.
-    let (mut taken, mut deleted, mut later) = (None::<Vec<_>>, None::<BTreeSet<_>>, 0);
+    let mut taken = None::<Vec<_>>;
+    let mut deleted = None::<BTreeSet<_>>;
+    let mut later = 0;
     for step in &changes {
         let effects = step.effects();
         if effects.next == NextFiles::Selected {
-            (plan.files, plan.remaining, taken) = (Vec::new(), 0, None);
+            plan.files = Vec::new();
+            plan.remaining = 0;
+            taken = None;
         }
         let known = plan.files.len();
         plan.advance(step);

@@ -232,7 +232,9 @@ pub fn awaited(
     step: &WaitForStep,
     values: &Placeholders<'_>,
 ) -> Result<Selection, NamingError> {
-    let (mut folders, mut missing, mut bytes) = (BTreeMap::<String, Patterns>::new(), Vec::new(), 0);
+    let mut folders = BTreeMap::<String, Patterns>::new();
+    let mut missing = Vec::new();
+    let mut bytes = 0;
     for index in 0..values.files.len().max(1) {
         let patterns = folders.entry(values.folder(step.folder.as_deref().unwrap_or("{folder}"), index)?).or_default();
         for pattern in &step.names {
@@ -246,7 +248,8 @@ pub fn awaited(
             }
         }
     }
-    let (mut collector, temporary) = (Collector::default(), files::temporary_names(state));
+    let mut collector = Collector::default();
+    let temporary = files::temporary_names(state);
     for (folder, patterns) in &folders {
         collector.walk(state, account, folder, false, &BTreeSet::new(), |name, row| {
             let mut is_wanted = false;

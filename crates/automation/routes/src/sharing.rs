@@ -160,7 +160,8 @@ mod tests {
         use flotilla_model::{Command, PutAccount, StoredSetting};
 
         use crate::test_states::{START_MS, account, apply, with_accounts};
-        let (mut state, accounts) = (with_accounts(3), [0, 1, 2].map(account));
+        let mut state = with_accounts(3);
+        let accounts = [0, 1, 2].map(account);
         for (name, number) in accounts.iter().zip([7, 8, 7]) {
             let settings = vec![StoredSetting::Variables(vec![format!("number={number}")])];
             apply(

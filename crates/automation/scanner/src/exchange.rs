@@ -51,7 +51,8 @@ pub(crate) async fn exchange(
     let failed = |cause| server.record_failure(cause);
     let stream = within(timeout.min(CONNECT_TIMEOUT), server.connect(tls)).await.map_err(failed)?;
     let (reader, writer) = tokio::io::split(stream);
-    let (length, returned_bytes) = (source.length, AtomicU64::new(0));
+    let length = source.length;
+    let returned_bytes = AtomicU64::new(0);
     let mut receiving = pin!(async {
         let mut reader = BufReader::with_capacity(64 << 10, reader);
         if server.is_clamd() {

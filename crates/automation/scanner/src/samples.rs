@@ -29,8 +29,10 @@ pub(crate) fn at_end_of_archive(contents: &[u8], length: u32) -> Source {
     let (head, tail) = around_padding(0, 0, contents);
     let padding_bytes = length - (head.len() + tail.len()) as u32;
     let block = Bytes::from(vec![0; BLOCK_BYTES as usize]);
-    let (blocks, rest) = (padding_bytes / BLOCK_BYTES, block.slice(..(padding_bytes % BLOCK_BYTES) as usize));
-    let (mut checksum, mut block_checksum) = (Hasher::new(), Hasher::new());
+    let blocks = padding_bytes / BLOCK_BYTES;
+    let rest = block.slice(..(padding_bytes % BLOCK_BYTES) as usize);
+    let mut checksum = Hasher::new();
+    let mut block_checksum = Hasher::new();
     block_checksum.update(&block);
     (0..blocks).for_each(|_| checksum.combine(&block_checksum));
     checksum.update(&rest);

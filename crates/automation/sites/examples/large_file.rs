@@ -55,14 +55,16 @@ impl Source for Original {
 
 impl Original {
     fn create(path: PathBuf, length: u64) -> Result<Self> {
-        let (mut file, mut hash, mut chunk) =
-            (File::create(&path)?, digest::Context::new(&digest::SHA256), vec![0; CHUNK_BYTES]);
+        let mut file = File::create(&path)?;
+        let mut hash = digest::Context::new(&digest::SHA256);
+        let mut chunk = vec![0; CHUNK_BYTES];
         for _ in 0..length / CHUNK_BYTES as u64 {
             File::open("/dev/urandom")?.read_exact(&mut chunk)?;
             hash.update(&chunk);
             file.write_all(&chunk)?;
         }
-        let (hash, options) = (BlobHash(hash.finish().as_ref().try_into()?), TransferOptions::default());
+        let hash = BlobHash(hash.finish().as_ref().try_into()?);
+        let options = TransferOptions::default();
         Ok(Self {
             path,
             delivery: Delivery {
@@ -85,7 +87,8 @@ impl Original {
     async fn fetch(&self, site: &Site, copy: &Path) -> Result<()> {
         let listed =
             RemoteFile { path: "ours".into(), length: self.delivery.length, modified_ms: None, version: String::new() };
-        let (mut chunks, mut file) = (site.connect().await?.download(&listed, None).chunks, File::create(copy)?);
+        let mut chunks = site.connect().await?.download(&listed, None).chunks;
+        let mut file = File::create(copy)?;
         while let Some(chunk) = chunks.try_next().await? {
             file.write_all(&chunk)?;
         }
@@ -94,7 +97,8 @@ impl Original {
 
     /// The rival's two commands send the file `original`, and fetch it as `copy`.
     async fn compare(&self, title: &str, site: &Site, mut rival: [Command; 2]) -> Result<()> {
-        let (copy, mut rates) = (self.path.with_file_name("copy"), [const { Vec::new() }; 4]);
+        let copy = self.path.with_file_name("copy");
+        let mut rates = [const { Vec::new() }; 4];
         for case in (0..4).cycle().take(4 * ROUNDS) {
             rustix::fs::sync();
             let started = Instant::now();
@@ -148,8 +152,8 @@ fn site(url: String, [user, secret]: [&str; 2], settings: SiteSettings) -> Resul
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let (folder, mebibytes) =
-        (tempfile::tempdir()?, std::env::args().nth(1).context("give the size in MiB")?.parse::<u64>()?);
+    let folder = tempfile::tempdir()?;
+    let mebibytes = std::env::args().nth(1).context("give the size in MiB")?.parse::<u64>()?;
     let file = Original::create(folder.path().join("original"), mebibytes << 20)?;
 
     let samba = Samba::start("").await?;
@@ -165,7 +169,8 @@ async fn main() -> Result<()> {
     file.compare("API", &api, rclone(":webdav:theirs", &["--no-check-certificate", "--webdav-url", &url])).await?;
 
     let azurite = Azurite::start().await?;
-    let (endpoint, signature) = (Azurite::endpoint(azurite.port), Azurite::signature("rwdlc")?);
+    let endpoint = Azurite::endpoint(azurite.port);
+    let signature = Azurite::signature("rwdlc")?;
     let url = format!("{endpoint}/{}?{signature}", Azurite::CONTAINER);
     let settings = SiteSettings { endpoint: Some(endpoint), ..SiteSettings::default() };
     let container = site(format!("azure://{}", Azurite::CONTAINER), [Azurite::ACCOUNT, &signature], settings)?;

@@ -58,7 +58,8 @@ impl SiteAddress {
         let kind = SiteKind::of_scheme(url.scheme()).filter(|kind| (kind.accepts_host)(&url));
         let kind = kind.ok_or_else(|| invalid(format!("use {}", SiteKind::examples())))?;
         let port = url.port_or_known_default().or(kind.default_port()).unwrap_or_default();
-        let (host, path) = (host_of(&url).to_owned(), inner.to_owned());
+        let host = host_of(&url).to_owned();
+        let path = inner.to_owned();
         Ok(Self { kind, url, host, port, path, base })
     }
 

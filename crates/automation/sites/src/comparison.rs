@@ -83,7 +83,8 @@ impl Session {
         let sent = RemoteFile { path: path.into(), length: delivery.length, modified_ms: None, version: String::new() };
         let advice = "if the site does not allow downloads, set `skip_checksum`";
         let mut pieces = self.whole(&sent, seen, 0, Arc::default()).map_err(|error| error.advising(advice));
-        let (mut hash, mut length) = (delivery.hash.verifier(), 0);
+        let mut hash = delivery.hash.verifier();
+        let mut length = 0;
         while length <= delivery.length
             && let Some(piece) = pieces.try_next().await.or_else(|error| match error {
                 // The checksum shows whether a changed size or time reflects a real change.

@@ -153,7 +153,8 @@ impl Session {
         staged: Staged,
         source: &dyn Source,
     ) -> Result<String, CommitError> {
-        let (delivery, settings) = (&staged.delivery, self.settings());
+        let delivery = &staged.delivery;
+        let settings = self.settings();
         match link {
             SiteLink::Bucket(bucket) => {
                 if let Some(confirmation) =

@@ -44,7 +44,8 @@ impl Retries {
             return Err(error);
         }
         tokio::time::sleep(RETRY_PAUSE * self.failures.pow(2)).await;
-        (self.failures, self.failed_at) = (self.failures + 1, offset);
+        self.failures += 1;
+        self.failed_at = offset;
         Ok(())
     }
 }

@@ -99,7 +99,8 @@ where
 
     fn call(&mut self, target: Target) -> Self::Future {
         // Only the instance that was polled is ready.
-        let (layer, fresh) = (self.layer.clone(), self.connector.clone());
+        let layer = self.layer.clone();
+        let fresh = self.connector.clone();
         let mut ready = std::mem::replace(&mut self.connector, fresh);
         Box::pin(async move {
             layer.dial().await?;
@@ -121,7 +122,8 @@ async fn accept_own(listener: UnixListener) -> io::Result<UnixStream> {
 
 /// Copies both directions until either side closes. HTTP clients do not use half-closed connections.
 async fn join(mut client: UnixStream, mut edge: TcpStream) {
-    let ((from_client, mut to_client), (from_edge, mut to_edge)) = (client.split(), edge.split());
+    let (from_client, mut to_client) = client.split();
+    let (from_edge, mut to_edge) = edge.split();
     let mut requests = BufReader::with_capacity(BUFFER_BYTES, from_client);
     let mut responses = BufReader::with_capacity(BUFFER_BYTES, from_edge);
     let sending = async {

@@ -55,10 +55,13 @@ impl NodeFolder {
         path: &str,
         work: impl FnOnce(&OwnedFd, &Path) -> io::Result<T> + Send + 'static,
     ) -> Result<T> {
-        let (base, owned, permit) = (self.base.clone(), path.to_owned(), WorkPermit::current());
+        let base = self.base.clone();
+        let owned = path.to_owned();
+        let permit = WorkPermit::current();
         blocking(self.timeout, path, move || {
             let (folder, name) = split(&owned);
-            let (parent, name) = (descend(&base, &on_disk(folder))?, on_disk(name));
+            let parent = descend(&base, &on_disk(folder))?;
+            let name = on_disk(name);
             // The way to the folder may have taken long, as on a network share that was unreachable.
             permit.check()?;
             work(&parent, &name)
@@ -78,7 +81,8 @@ impl NodeFolder {
 
     async fn fill(&self, path: &str, file: Arc<File>, mut offset: u64, mut pieces: Pieces) -> Result<()> {
         while let Some(piece) = pieces.try_next().await? {
-            let (file, end) = (file.clone(), offset + piece.len() as u64);
+            let file = file.clone();
+            let end = offset + piece.len() as u64;
             blocking(self.timeout, path, move || {
                 file.write_all_at(&piece, offset)?;
                 if end / SYNC_BYTES > offset / SYNC_BYTES { file.sync_data() } else { Ok(()) }
@@ -207,11 +211,14 @@ impl SiteProtocol for NodeFolder {
 
     fn open<'a>(&'a self, file: &'a RemoteFile, range: Range<u64>) -> BoxFuture<'a, Result<Incoming>> {
         Box::pin(async move {
-            let (limit, end, last_version) = (self.timeout, range.end, Arc::new(OnceLock::new()));
+            let limit = self.timeout;
+            let end = range.end;
+            let last_version = Arc::new(OnceLock::new());
             let start = (self.open_file(&file.path, OFlags::RDONLY).await?, file.path.clone(), range.start);
             let noted = Arc::clone(&last_version);
             let pieces = stream::try_unfold(start, move |(file, path, offset)| {
-                let (reader, noted) = (file.clone(), noted.clone());
+                let reader = file.clone();
+                let noted = noted.clone();
                 let read = move || {
                     let mut buffer = vec![0; (end - offset).min(PIECE_BYTES_MAX) as usize];
                     let count = reader.read_at(&mut buffer, offset)?;
@@ -271,7 +278,9 @@ impl FileTree for NodeFolder {
 
     fn rename<'a>(&'a self, from: &'a str, to: &'a str, replaces: bool) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let (base, folder, from) = (self.base.clone(), on_disk(split(from).0), on_disk(split(from).1));
+            let base = self.base.clone();
+            let folder = on_disk(split(from).0);
+            let from = on_disk(split(from).1);
             let permit = WorkPermit::current();
             self.at(to, move |parent, to| {
                 let flags = if replaces { RenameFlags::empty() } else { RenameFlags::NOREPLACE };

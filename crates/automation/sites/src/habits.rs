@@ -69,9 +69,11 @@ impl Session {
                 "an API is not probed: no habit applies to it, and it would process the test file".into(),
             ));
         }
-        let (path, hash) = (join(folder, name), BlobHash::of(HashAlgorithm::Sha256, CONTENTS));
+        let path = join(folder, name);
+        let hash = BlobHash::of(HashAlgorithm::Sha256, CONTENTS);
         check_path(&path)?;
-        let (length, options) = (CONTENTS.len() as u64, TransferOptions::default());
+        let length = CONTENTS.len() as u64;
+        let options = TransferOptions::default();
         let delivery = Delivery { id: path.clone(), generation: 0, path, length, hash, replaces: false, options };
         let mut probing =
             QuirkProbe { session: self, delivery, habits: Habits::default(), path: None, has_read: false };
@@ -113,7 +115,8 @@ impl QuirkProbe<'_> {
     }
 
     async fn upload(&mut self, tree: &dyn FileTree) -> Result<()> {
-        let (session, delivery) = (self.session, self.delivery.clone());
+        let session = self.session;
+        let delivery = self.delivery.clone();
         make_folders(tree, &delivery.path).await?;
         let mut path = temporary(&delivery, tree.temporary_suffix());
         if let Err(error) = verdict(session.write(tree, &path, WriteMode::Replace, &delivery, &ProbeFile).await)? {
@@ -158,7 +161,9 @@ impl QuirkProbe<'_> {
 
     fn collected(&mut self) {
         self.observe("the file disappeared after it was written: the site collects or hides every file");
-        (self.habits.skip_temporary_name, self.habits.skip_checksum, self.path) = (true, true, None);
+        self.habits.skip_temporary_name = true;
+        self.habits.skip_checksum = true;
+        self.path = None;
     }
 
     async fn rename(&mut self, tree: &dyn FileTree) -> Result<()> {

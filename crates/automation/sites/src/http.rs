@@ -75,7 +75,8 @@ impl Http {
     }
 
     fn build(config: &SiteConfig, timeout: Duration, connections: usize) -> Result<SiteHttpClients> {
-        let (settings, builder) = (&config.settings, || Self::builder(config, connections));
+        let settings = &config.settings;
+        let builder = || Self::builder(config, connections);
         if settings.edges.is_empty() {
             // The kernel must not deliver a request after the step has given it up.
             let direct = builder()?.connect_timeout(timeout / 2).tcp_user_timeout(timeout).build().map_err(explain)?;
@@ -83,7 +84,8 @@ impl Http {
         }
         let mut through_edges = Vec::new();
         for server in edges::http_servers(&config.urls, settings) {
-            let (dialler, edges) = (edges::dialler(config)?, settings.edges.clone());
+            let dialler = edges::dialler(config)?;
+            let edges = settings.edges.clone();
             let route = EdgeRoute { dialler, edges, server: server.clone(), limit: timeout / 2 };
             let routed = route.apply(builder()?).map_err(|error| SiteError::Unreachable(error.to_string()))?;
             through_edges.push((server, routed.build().map_err(explain)?));
@@ -158,7 +160,8 @@ impl Http {
         if !is_partial && response.status() != StatusCode::OK {
             return Err(SiteError::Failed(format!("the server returned {} instead of the file", response.status())));
         }
-        let (limit, sha256) = (self.timeout, offered_sha256(&response));
+        let limit = self.timeout;
+        let sha256 = offered_sha256(&response);
         let other_checksum = OfferedChecksum::in_headers(response.headers()).filter(|_| !is_partial);
         let announced_end =
             response.content_length().map(|length| length.saturating_add(if is_partial { offset } else { 0 }));

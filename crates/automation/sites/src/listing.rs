@@ -177,7 +177,9 @@ impl Listing {
             let is_same_name = later.path == kept.path;
             if is_same_name && later.version != kept.version {
                 self.repeated.insert(kept.path.clone());
-                (kept.length, kept.modified_ms, kept.version) = (0, None, REPEATED_VERSION.to_owned());
+                kept.length = 0;
+                kept.modified_ms = None;
+                kept.version = REPEATED_VERSION.to_owned();
             }
             is_same_name
         });
@@ -210,7 +212,9 @@ impl Session {
         if !folder.is_empty() {
             check_path(folder)?;
         }
-        let (mut listing, mut waiting, mut seen) = (Listing::default(), vec![folder.to_owned()], 0);
+        let mut listing = Listing::default();
+        let mut waiting = vec![folder.to_owned()];
+        let mut seen = 0;
         self.check_links(folder).await?;
         while !waiting.is_empty() {
             let folders =
@@ -296,7 +300,8 @@ impl Session {
 
     /// Whether a file has this name. If `stat` is not conclusive, the folder is listed, because many servers replace a file without asking.
     pub(crate) async fn is_taken(&self, path: &str) -> Result<bool> {
-        let (asked_at, (folder, name)) = (Instant::now(), split(path));
+        let asked_at = Instant::now();
+        let (folder, name) = split(path);
         let tree = match (self.look(path).await?, self.link().await?) {
             // The question about a data set was a listing already.
             (FileExistence::Hidden, _) if self.settings().data_sets => {

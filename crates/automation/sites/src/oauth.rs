@@ -13,7 +13,8 @@ use crate::{SiteConfig, SiteKind};
 const AZURE_SCOPE: &str = "https://storage.azure.com/.default";
 
 pub(crate) fn tokens_of(config: &SiteConfig, timeout: Duration) -> Option<TokenSource> {
-    let (settings, is_azure) = (&config.settings, SiteKind::of_url(config.urls.first()?)?.scheme() == "azure");
+    let settings = &config.settings;
+    let is_azure = SiteKind::of_url(config.urls.first()?)?.scheme() == "azure";
     let client = OauthClient {
         token_url: settings.oauth_token_url.clone()?,
         id: settings.oauth_client_id.clone()?,

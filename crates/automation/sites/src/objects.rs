@@ -41,7 +41,8 @@ impl Session {
 
     async fn write_object(&self, object: &ExpectedObject, replaces: bool, source: &dyn Source) -> Result<()> {
         let ExpectedObject { path, length, hash } = object.clone();
-        let (bucket, id) = (self.bucket(&path).await?, path.rsplit('/').next().unwrap_or_default().to_owned());
+        let bucket = self.bucket(&path).await?;
+        let id = path.rsplit('/').next().unwrap_or_default().to_owned();
         let options = TransferOptions::default();
         let delivery = Delivery { path, id, generation: 0, length, hash, replaces, options };
         let upload = bucket.stage(&delivery, source).await?;
@@ -58,7 +59,8 @@ impl Session {
         let Some(file) = self.stat(&object.path).await?.filter(|file| file.length == object.length) else {
             return Ok(None);
         };
-        let (mut pieces, mut hash) = (self.pieces(&file, 0..file.length), object.hash.verifier());
+        let mut pieces = self.pieces(&file, 0..file.length);
+        let mut hash = object.hash.verifier();
         while let Some(piece) = pieces.try_next().await? {
             hash.update(&piece);
         }
@@ -69,7 +71,8 @@ impl Session {
     pub async fn read_small_object(&self, path: &str, length: u64) -> Result<(String, Bytes)> {
         let bucket = self.bucket(path).await?;
         let (version, incoming) = bucket.open_object(path).await?;
-        let (mut pieces, mut bytes) = (self.site.pacer.pace(incoming.pieces), Vec::new());
+        let mut pieces = self.site.pacer.pace(incoming.pieces);
+        let mut bytes = Vec::new();
         while bytes.len() as u64 <= length
             && let Some(piece) = pieces.try_next().await?
         {

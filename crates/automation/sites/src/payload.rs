@@ -37,8 +37,10 @@ impl<'a> PayloadReader<'a> {
     }
 
     pub(crate) async fn next(&mut self, length: u64) -> Result<Payload> {
-        let (mut pieces, mut missing) = (Vec::new(), length as usize);
-        let (mut sha256, mut md5) = (self.computes_sha256.then(|| Context::new(&SHA256)), Md5::new());
+        let mut pieces = Vec::new();
+        let mut missing = length as usize;
+        let mut sha256 = self.computes_sha256.then(|| Context::new(&SHA256));
+        let mut md5 = Md5::new();
         while missing > 0 {
             if self.rest.is_empty() {
                 let next = self.pieces.try_next().await?;
@@ -51,10 +53,8 @@ impl<'a> PayloadReader<'a> {
             md5.update(&piece);
             pieces.push(piece);
         }
-        let (sha256, md5) = (
-            sha256.map(|hash| hash.finish().as_ref().to_vec()).unwrap_or_default(),
-            BASE64_STANDARD.encode(md5.finalize()),
-        );
+        let sha256 = sha256.map(|hash| hash.finish().as_ref().to_vec()).unwrap_or_default();
+        let md5 = BASE64_STANDARD.encode(md5.finalize());
         Ok(Payload { pieces, length, sha256, md5 })
     }
 }

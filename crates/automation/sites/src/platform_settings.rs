@@ -54,7 +54,8 @@ pub(crate) fn checks(kinds: &[&SiteKind], settings: &SiteSettings) -> Vec<Result
 
 fn of_login(kinds: &[&SiteKind], settings: &SiteSettings) -> Vec<Result<(), InvalidField>> {
     let SiteSettings { user, secret_header, oauth_token_url, oauth_client_id, oauth_scope, .. } = settings;
-    let (is_a, has_oauth) = (|scheme| kinds.iter().any(|kind| kind.scheme() == scheme), oauth_token_url.is_some());
+    let is_a = |scheme| kinds.iter().any(|kind| kind.scheme() == scheme);
+    let has_oauth = oauth_token_url.is_some();
     let is_authorization = secret_header.as_deref().is_some_and(|name| name.eq_ignore_ascii_case("authorization"));
     let logins = usize::from(user.is_some()) + usize::from(has_oauth) + usize::from(is_authorization);
     let is_header = secret_header

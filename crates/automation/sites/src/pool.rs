@@ -133,7 +133,8 @@ impl ConnectionPool {
         state.waiting.pop_front();
         state.busy += 1;
         let newest = state.idle.pop_back().filter(|(connection, since)| connection.is_reusable_after(since.elapsed()));
-        let (connection, permit) = (newest.map(|(connection, _)| connection), WorkPermit::current());
+        let connection = newest.map(|(connection, _)| connection);
+        let permit = WorkPermit::current();
         connection.iter().for_each(|open| open.link.protocol().assign(permit.clone()));
         Some(Slot { pool: self.clone(), connection, generation: state.generation, permit })
     }

@@ -243,7 +243,8 @@ impl Session {
 
     pub(crate) fn drop_ignored_time(&self, file: &mut RemoteFile) {
         if self.site.config.settings.ignore_times && !self.address.kind.needs_versions {
-            (file.modified_ms, file.version) = (None, format!("{}-0", file.length));
+            file.modified_ms = None;
+            file.version = format!("{}-0", file.length);
         }
     }
 

@@ -62,7 +62,8 @@ impl Session {
             }
             return Ok(left);
         }
-        let (settings, own) = (&self.site.config.settings, delivery.generation);
+        let settings = &self.site.config.settings;
+        let own = delivery.generation;
         if self.writes_in_place() || (settings.skip_checksum && own == 0) {
             return Ok(None);
         }

@@ -162,7 +162,8 @@ impl WholeReader {
         if !matches!(self.session.presence(&self.file).await?, Presence::Unchanged(_)) {
             return Ok(false);
         }
-        let (link, options) = (self.session.link().await?, &self.session.download_options);
+        let link = self.session.link().await?;
+        let options = &self.session.download_options;
         let mut rest = link.protocol().open_with(&self.file, self.offset, options).await?.pieces;
         while let Some(piece) = rest.try_next().await? {
             if !piece.is_empty() {
@@ -234,7 +235,8 @@ impl WholeReader {
 
     async fn open(&mut self) -> Result<Incoming> {
         self.session.check_links(&self.file.path).await?;
-        let (session, path) = (&self.session, &self.file.path);
+        let session = &self.session;
+        let path = &self.file.path;
         let opened =
             session.link().await?.protocol().open_with(&self.file, self.offset, &session.download_options).await;
         let is_missing = matches!(opened, Err(SiteError::Missing(_)));

@@ -146,7 +146,8 @@ fn has(text: &str, phrases: &[&str]) -> bool {
 
 /// Servers repeat the path of a request, or its last name. Their words must not count.
 fn without_path(text: &str, path: &str) -> String {
-    let (text, path) = (text.to_ascii_lowercase(), path.to_ascii_lowercase());
+    let text = text.to_ascii_lowercase();
+    let path = path.to_ascii_lowercase();
     let is_telling =
         |part: &str| [MISSING, DENIED, IN_USE, STORAGE_FAILURE, EMPTY].iter().any(|phrases| has(part, phrases));
     let repeated = [path.as_str(), split(&path).1].into_iter().find(|part| is_telling(part) && text.contains(part));

@@ -44,16 +44,19 @@ impl Source for ContentReader {
             if let Some(chunks) = self.test_store.as_ref().and_then(|store| store.read(self.blob, offset)) {
                 return Ok(chunks);
             }
-            let (state, range) = (self.log.view().state, ByteRange { start: offset, end: None });
+            let state = self.log.view().state;
+            let range = ByteRange { start: offset, end: None };
             let deleted = || io::Error::other("the file was deleted");
             let download = if self.is_as_stored {
                 let row = state.contents.get(&self.blob).ok_or_else(deleted)?;
-                let (digest, holders) = (BlobDigest::of(row), row.holders.clone());
+                let digest = BlobDigest::of(row);
+                let holders = row.holders.clone();
                 self.files.read(ReadRequest { blob: self.blob, digest, range, holders }).await
             } else {
                 self.files.read_contents(Location::of(&state, self.blob).ok_or_else(deleted)?, range).await
             };
-            let (chunks, progress) = (download.map_err(io::Error::other)?.chunks, self.progress.clone());
+            let chunks = download.map_err(io::Error::other)?.chunks;
+            let progress = self.progress.clone();
             // An HTTP client reads the body of a request in a task of its own.
             let permit = WorkPermit::current();
             let chunks = chunks.map_err(io::Error::other).map(move |chunk| permit.check().and(chunk));

@@ -150,16 +150,21 @@ mod tests {
 
     /// Runs many concurrent hashing steps. Returns the worst heartbeat delay and the peak number of steps computing at the same time.
     async fn lateness(pool: Option<CpuPool>) -> (Duration, usize, Duration) {
-        let (running, most) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
+        let running = Arc::new(AtomicUsize::new(0));
+        let most = Arc::new(AtomicUsize::new(0));
         let piece = Arc::new(vec![7u8; PIECE_BYTES]);
         let begun = Instant::now();
         let mut steps = JoinSet::new();
         for _ in 0..STEPS {
-            let (pool, piece) = (pool.clone(), Arc::clone(&piece));
-            let (running, most) = (Arc::clone(&running), Arc::clone(&most));
+            let pool = pool.clone();
+            let piece = Arc::clone(&piece);
+            let running = Arc::clone(&running);
+            let most = Arc::clone(&most);
             steps.spawn(async move {
                 for _ in 0..PIECES {
-                    let (piece, running, most) = (Arc::clone(&piece), Arc::clone(&running), Arc::clone(&most));
+                    let piece = Arc::clone(&piece);
+                    let running = Arc::clone(&running);
+                    let most = Arc::clone(&most);
                     let hash = move || {
                         most.fetch_max(running.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
                         digest(&SHA256, &piece);

@@ -38,7 +38,8 @@ impl EchoFilter {
         for (at, _) in text.as_bytes().windows(RUN_BYTES).enumerate().filter(|(_, run)| runs[run]) {
             is_hidden[at..at + RUN_BYTES].fill(true);
         }
-        let (mut shown, mut was_hidden) = (String::new(), false);
+        let mut shown = String::new();
+        let mut was_hidden = false;
         for (at, character) in text.char_indices() {
             let hides = is_hidden[at..at + character.len_utf8()].contains(&true);
             match (hides, was_hidden) {
@@ -55,7 +56,8 @@ impl EchoFilter {
 /// Marks the bytes of JSON that belong to a field's name, including its quotes.
 fn field_names(json: &[u8]) -> Vec<bool> {
     let mut is_name = vec![false; json.len()];
-    let (mut start, mut is_escaped) = (None, false);
+    let mut start = None;
+    let mut is_escaped = false;
     for (at, byte) in json.iter().enumerate() {
         match (start, byte) {
             (Some(_), _) if is_escaped => is_escaped = false,

@@ -6,11 +6,13 @@ use super::{StepFailure, Steps};
 
 impl Steps {
     pub(super) fn check_same_accounts(&self, event: &EventRecord, step: &Step) -> Result<(), StepFailure> {
-        let (target, uses_partner) = (step.target_account(), flotilla_routes::may_use_partner(step));
+        let target = step.target_account();
+        let uses_partner = flotilla_routes::may_use_partner(step);
         if target.is_none() && !uses_partner {
             return Ok(());
         }
-        let (state, owner) = (self.log.view().state, &event.account);
+        let state = self.log.view().state;
+        let owner = &event.account;
         if uses_partner && state.partners.accounts().get(owner).is_some_and(|row| !row.has_published(event.created_ms))
         {
             return Err(StepFailure::permanent(format!(

@@ -130,7 +130,8 @@ impl Steps {
                 let end = WorkEnd::OutcomeUnknown { step: index, reason: self.reason_for_holding(&work) };
                 return WorkOutcome { steps: progress.ended(), end };
             }
-            let (started_ms, start) = (now_ms(), Instant::now());
+            let started_ms = now_ms();
+            let start = Instant::now();
             if let Err(failure) = self.prepare(&work, index, step, &progress).await {
                 return WorkOutcome { steps: progress.ended(), end: end_of(failure, index, step) };
             }
@@ -199,7 +200,8 @@ impl Steps {
 
     /// If a step finds no files, the following steps are skipped up to the next step that looks for files.
     fn is_skipped(&self, work: &WorkItem, step: &Step) -> bool {
-        let (state, event) = (self.log.view().state, work.event.id);
+        let state = self.log.view().state;
+        let event = work.event.id;
         !StepKind::of(step).effects.next.are_searched_for()
             // A condition also governs the steps that look for files.
             && !flotilla_routes::tests_values(step)

@@ -56,7 +56,8 @@ mod tests {
 
     #[test]
     fn read_only_subfolders_are_unlocked_and_removed_and_links_are_not_followed() {
-        let (parent, outside) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let parent = tempfile::tempdir().unwrap();
+        let outside = tempfile::tempdir().unwrap();
         let scratch = ScratchFolder::within(parent.path()).unwrap();
         let locked = scratch.path().join("locked");
         fs::create_dir(&locked).unwrap();

@@ -34,7 +34,8 @@ impl Steps {
         let bytes = if data.is_in_memory() {
             data.open(self.files.keyring())
         } else {
-            let (data, files) = (data.clone(), self.files.clone());
+            let data = data.clone();
+            let files = self.files.clone();
             tokio::task::spawn_blocking(move || data.open(files.keyring())).await.map_err(StepFailure::internal)?
         };
         bytes.map_err(|error| StepFailure::internal(format!("the event's data cannot be read: {error}")))

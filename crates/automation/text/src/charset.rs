@@ -138,7 +138,8 @@ impl Charset {
 
     /// Reads a field or a record that stands for itself: it must neither begin nor end inside a character or a double-byte text.
     pub fn decode(self, bytes: &[u8]) -> Result<String, TextProblem> {
-        let (mut decoder, mut text) = (Decoder::new(self), String::with_capacity(bytes.len()));
+        let mut decoder = Decoder::new(self);
+        let mut text = String::with_capacity(bytes.len());
         for byte in bytes {
             text.extend(decoder.push(*byte)?);
         }

@@ -70,7 +70,8 @@ impl Conversion {
     pub fn check(&self) -> Result<(), Contradiction> {
         check_record_length("from_record_length", self.from_record_length, self.from)?;
         check_record_length("to_record_length", self.to_record_length, self.to)?;
-        let (to, writes_records) = (self.to, self.to_record_length.is_some());
+        let to = self.to;
+        let writes_records = self.to_record_length.is_some();
         let (setting, message) = if writes_records && self.line_endings.is_some() {
             ("line_endings", "records have no line endings; remove this setting or to_record_length".to_owned())
         } else if self.trims_padding && self.from_record_length.is_none() {

@@ -245,8 +245,11 @@ impl<'a> Converter<'a> {
             return Err(self.failure(TextProblem::MissingShiftIn));
         }
         self.output.end_line(self.position)?;
-        (self.record_start, self.position.offset_bytes, self.held_spaces) = (self.read_bytes, self.read_bytes, 0);
-        (self.position.line, self.position.column) = (self.position.line + 1, 1);
+        self.record_start = self.read_bytes;
+        self.position.offset_bytes = self.read_bytes;
+        self.held_spaces = 0;
+        self.position.line += 1;
+        self.position.column = 1;
         Ok(())
     }
 
@@ -297,7 +300,8 @@ impl<'a> Converter<'a> {
         let Some((start, count)) = self.held_ctrl_z.take() else { return Ok(()) };
         let character_bytes = if self.conversion.from.is_utf_16() { 2 } else { 1 };
         (0..count).try_for_each(|index| {
-            let (column, offset_bytes) = (start.column + index, start.offset_bytes + index * character_bytes);
+            let column = start.column + index;
+            let offset_bytes = start.offset_bytes + index * character_bytes;
             self.output.put(CTRL_Z, TextPosition { column, offset_bytes, ..start })
         })
     }
@@ -309,7 +313,8 @@ impl<'a> Converter<'a> {
             return Err(TextError::Input { position, problem });
         }
         if !self.decoder.pending().is_empty() {
-            let (bytes, charset) = (self.decoder.pending().to_vec(), self.conversion.from);
+            let bytes = self.decoder.pending().to_vec();
+            let charset = self.conversion.from;
             return Err(self.failure(TextProblem::Truncated { bytes, charset }));
         }
         if self.decoder.is_shifted() {
@@ -328,7 +333,8 @@ impl<'a> Converter<'a> {
 
     /// The checks that need the whole file.
     fn check_contents(&mut self) -> Result<(), TextError> {
-        let (conversion, EndingCounts { lf, cr, nl, pairs }) = (self.conversion, &self.endings);
+        let conversion = self.conversion;
+        let EndingCounts { lf, cr, nl, pairs } = &self.endings;
         let has_records = conversion.from_record_length.is_some() || conversion.to_record_length.is_some();
         let kept_endings = conversion.line_endings.map(|ending| match ending {
             LineEnding::Lf => *lf,

@@ -69,7 +69,8 @@ impl Decoder {
     }
 
     fn multi_byte(&self, encoding: &'static encoding_rs::Encoding) -> Result<Option<char>, TextProblem> {
-        let (mut decoder, mut text) = (encoding.new_decoder_without_bom_handling(), String::with_capacity(16));
+        let mut decoder = encoding.new_decoder_without_bom_handling();
+        let mut text = String::with_capacity(16);
         match decoder.decode_to_string_without_replacement(&self.pending, &mut text, false) {
             (encoding_rs::DecoderResult::InputEmpty, _) => Ok(text.chars().next()),
             _ => Err(self.unreadable()),

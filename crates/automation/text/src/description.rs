@@ -64,7 +64,8 @@ struct Head {
 impl Head {
     /// Stops at bytes that are no character; the conversion reports them.
     fn decode(bytes: &[u8], charset: Charset) -> Self {
-        let (mut decoder, mut head) = (Decoder::new(charset), Self { text: String::new(), offsets: vec![0] });
+        let mut decoder = Decoder::new(charset);
+        let mut head = Self { text: String::new(), offsets: vec![0] };
         for (end, byte) in (1..).zip(bytes) {
             match decoder.push(*byte) {
                 Ok(Some(BYTE_ORDER_MARK)) if head.text.is_empty() => head.offsets[0] = end,
@@ -108,8 +109,8 @@ impl Description {
 
     fn of_markup(markup: Markup, head: &Head, conversion: &Conversion) -> Self {
         let Markup { format, labels, version_quote, closing_tag } = markup;
-        let (wanted, label) =
-            (conversion.declared_charset(), labels.first().map(|place| head.text[place.clone()].to_owned()));
+        let wanted = conversion.declared_charset();
+        let label = labels.first().map(|place| head.text[place.clone()].to_owned());
         let is_wrong = |place: &Range<usize>| head.text[place.clone()].parse::<Charset>().ok() != Some(wanted);
         let mut edits: Vec<Edit> =
             labels.into_iter().filter(is_wrong).map(|place| head.edit(place, wanted.registered_name())).collect();
@@ -167,7 +168,8 @@ fn edifact(text: &str) -> Option<Description> {
 /// Readers find the separators at fixed offsets of the first segment.
 fn x12(text: &str) -> Option<Description> {
     let header = text.get(..X12_HEADER_LENGTH).filter(|header| header.starts_with("ISA"))?;
-    let (separator, terminator) = (header.chars().nth(3)?, header.chars().next_back()?);
+    let separator = header.chars().nth(3)?;
+    let terminator = header.chars().next_back()?;
     if header.matches(separator).count() < 16 {
         return None;
     }
@@ -265,7 +267,8 @@ fn sealed(text: &str) -> Option<Description> {
 
 /// Lines that begin with their own length in bytes, with or without the digits and the line ending.
 fn line_lengths(head: &Head) -> Option<Description> {
-    let (mut lines, mut start) = (Vec::new(), 0);
+    let mut lines = Vec::new();
+    let mut start = 0;
     for line in head.text.split_inclusive('\n').filter(|line| line.ends_with('\n')).take(8) {
         let bytes_of = |length: usize| head.offsets[start + length] - head.offsets[start];
         lines.push((line, bytes_of(line.trim_end_matches(['\r', '\n']).len()), bytes_of(line.len())));
@@ -292,7 +295,8 @@ fn line_lengths(head: &Head) -> Option<Description> {
 
 /// A mainframe's variable-length record begins with its length in two bytes, and two zeros.
 fn has_record_descriptors(bytes: &[u8]) -> bool {
-    let (mut at, mut records) = (0, 0);
+    let mut at = 0;
+    let mut records = 0;
     while let Some(&[high, low, 0, 0]) = bytes.get(at..at + 4) {
         let length = usize::from(u16::from_be_bytes([high, low]));
         if length < 4 {

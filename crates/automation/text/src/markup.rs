@@ -20,7 +20,8 @@ pub(crate) fn read(text: &str) -> Option<Markup> {
     if lower.starts_with("@charset ") {
         return Some(Markup { format: "CSS", labels: vec![value_at(&lower, "@charset ".len())?], ..markup });
     }
-    let (start, root) = (lower.len() - lower.trim_start().len(), root_name(text));
+    let start = lower.len() - lower.trim_start().len();
+    let root = root_name(text);
     let is_declared = lower[start..].strip_prefix("<?xml").is_some_and(|rest| rest.starts_with(char::is_whitespace));
     if is_declared {
         let declaration = start..start + lower[start..].find("?>")?;
@@ -59,7 +60,8 @@ fn root_name(mut text: &str) -> Option<&str> {
 }
 
 fn meta_labels(lower: &str) -> Vec<Range<usize>> {
-    let (mut labels, mut from) = (Vec::new(), 0);
+    let mut labels = Vec::new();
+    let mut from = 0;
     while let Some(start) = lower[from..].find("<meta").map(|at| from + at)
         && let Some(end) = lower[start..].find('>').map(|at| start + at)
     {

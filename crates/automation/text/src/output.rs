@@ -24,7 +24,8 @@ pub(crate) struct TextOutput<'a> {
 
 impl<'a> TextOutput<'a> {
     pub(crate) fn new(conversion: Conversion, sink: &'a mut dyn Write) -> Self {
-        let (encoder, owes_mark) = (Encoder::new(conversion.to), conversion.starts_with_mark());
+        let encoder = Encoder::new(conversion.to);
+        let owes_mark = conversion.starts_with_mark();
         Self { conversion, encoder, sink, buffer: Vec::new(), owes_mark, line_bytes: 0, is_shifted: false }
     }
 

@@ -100,7 +100,8 @@ impl Survey {
             self.push_unit(1, last, byte);
         }
         self.utf_8.push(byte);
-        (self.recent, self.total) = ([last, byte], self.total + 1);
+        self.recent = [last, byte];
+        self.total += 1;
     }
 
     fn push_unit(&mut self, order: usize, high: u8, low: u8) {
@@ -173,7 +174,9 @@ impl Survey {
 
     fn instead_of_utf_16(&self, from: Charset) -> Option<&'static str> {
         let order = usize::from(from.encoding == Encoding::Utf16Be);
-        let (units, alphabetic, kana) = (self.total / 2, self.alphabetic_units[order], self.kana_units[order]);
+        let units = self.total / 2;
+        let alphabetic = self.alphabetic_units[order];
+        let kana = self.kana_units[order];
         if self.has_mark || units < 4 || alphabetic * 4 > units {
             return None;
         }
@@ -182,14 +185,16 @@ impl Survey {
         }
         // Kana and some ideographs consist of printable bytes too, but kana has its digit 0 in only one of the two positions.
         let is_kana = kana * 4 >= units && self.kana_units[1 - order] * 4 <= kana;
-        let (text, high) = (self.ascii_text(), self.count_in(0x80..=0xFF));
+        let text = self.ascii_text();
+        let high = self.count_in(0x80..=0xFF);
         let is_narrow = text + high == self.total && (high * 10 <= self.total || self.utf_8.is_utf_8());
         (is_narrow && (!is_kana || self.counts[usize::from(b'\n')] > 1)).then_some("ASCII or UTF-8")
     }
 
     fn is_ascii_rather_than(&self, ebcdic: Charset) -> bool {
         let is_plain = |byte: u8| ebcdic.character_of(byte).is_some_and(|one| one.is_ascii());
-        let (signs, high) = (self.ascii_signs(), self.count_in(0x80..=0xFF));
+        let signs = self.ascii_signs();
+        let high = self.count_in(0x80..=0xFF);
         let for_ascii = signs + self.count(|byte| byte.is_ascii_alphabetic() && !is_plain(byte));
         let for_ebcdic = self.count(|byte| byte == 0x40 || is_ebcdic_letter_or_digit(byte));
         let is_ascii = for_ascii >= 2 && for_ascii > 2 * for_ebcdic && self.ascii_text() * 10 >= self.total * 8;
@@ -198,7 +203,8 @@ impl Survey {
 
     fn is_ebcdic_rather_than(&self, from: Charset) -> bool {
         let letters = self.count(is_ebcdic_letter_or_digit);
-        let (spaces, filling) = (self.count(|byte| matches!(byte, 0x40 | 0x15)), self.counts[0]);
+        let spaces = self.count(|byte| matches!(byte, 0x40 | 0x15));
+        let filling = self.counts[0];
         let punctuation = self
             .count(|byte| matches!(byte, 0x05 | 0x0D | 0x25 | 0x4B..=0x50 | 0x5A..=0x61 | 0x6B..=0x6F | 0x7A..=0x7F));
         // A Cyrillic word consists of the same bytes as one in EBCDIC.

@@ -40,7 +40,8 @@ pub(crate) struct Watch {
 
 impl Watch {
     pub(crate) fn new(conversion: Conversion, description: Option<Description>) -> Self {
-        let (characters, tail) = (BTreeSet::new(), String::new());
+        let characters = BTreeSet::new();
+        let tail = String::new();
         Self {
             conversion,
             description,
@@ -110,7 +111,8 @@ impl Watch {
 
     pub(crate) fn doubt(&self, survey: &Survey, changes: Changes) -> Option<TextDoubt> {
         let Changes { is_edited, changes_lines, exposes_nl } = changes;
-        let (description, Conversion { from, to, .. }) = (self.description.as_ref()?, self.conversion);
+        let description = self.description.as_ref()?;
+        let Conversion { from, to, .. } = self.conversion;
         let format = description.format;
         let is_closed =
             |end: &String| self.tail.trim_end_matches(|character: char| character <= ' ').ends_with(end.as_str());
@@ -142,7 +144,8 @@ impl Watch {
     }
 
     fn charset_doubt(&self, description: &Description, survey: &Survey) -> Option<TextDoubt> {
-        let (Conversion { from, to, .. }, format) = (self.conversion, description.format);
+        let Conversion { from, to, .. } = self.conversion;
+        let format = description.format;
         if description.closing_tag.is_some() {
             // Mainframes have parsers for JSON in EBCDIC, and every XML parser knows the byte order mark of UTF-16.
             let (is_understood, doubt) = if format == JSON {

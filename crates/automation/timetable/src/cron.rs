@@ -45,7 +45,8 @@ impl Cron {
     /// The first matching local time from `start` on. Unless the line names years, the search ends with `last_year`.
     pub(crate) fn first_from(&self, start: DateTime, last_year: i16, holidays: &Holidays) -> Option<DateTime> {
         let last_year = self.years.as_ref().and_then(|years| years.last().copied()).unwrap_or(last_year);
-        let (mut date, mut earliest) = (start.date(), start.time());
+        let mut date = start.date();
+        let mut earliest = start.time();
         while date.year() <= last_year {
             if self.years.as_ref().is_some_and(|years| !years.contains(&date.year())) {
                 date = date.last_of_year();

@@ -75,7 +75,8 @@ impl DayRule {
     }
 
     pub(crate) fn matches(self, date: Date) -> bool {
-        let (weekday, days_left) = (date.weekday().to_sunday_zero_offset(), date.days_in_month() - date.day());
+        let weekday = date.weekday().to_sunday_zero_offset();
+        let days_left = date.days_in_month() - date.day();
         match self {
             Self::Days(bits) => has(bits, date.day()),
             Self::BeforeLastDay(days) => days_left == days,
@@ -101,7 +102,8 @@ fn workday_near(date: Date, day: i8) -> Option<i8> {
 
 /// Formats weekdays by name, because names mean the same in every dialect.
 pub(crate) fn in_names(rules: &[DayRule]) -> String {
-    let (mut bits, mut others) = (0, Vec::new());
+    let mut bits = 0;
+    let mut others = Vec::new();
     for rule in rules {
         match *rule {
             DayRule::Weekdays(more) => bits |= more,

@@ -69,7 +69,8 @@ impl Timetable {
     /// The latest firing in `(after_ms, until_ms]`. Bisects, so the number of firings does not matter.
     pub fn last_within(&self, after_ms: u64, until_ms: u64) -> Option<u64> {
         let next = |after_ms| self.next_after(after_ms).filter(|next_ms| *next_ms <= until_ms);
-        let (mut found_ms, mut latest_ms) = (next(after_ms)?, until_ms);
+        let mut found_ms = next(after_ms)?;
+        let mut latest_ms = until_ms;
         while found_ms < latest_ms {
             let middle_ms = found_ms.midpoint(latest_ms);
             match next(middle_ms) {

@@ -55,7 +55,8 @@ fn date(text: &str) -> Option<Date> {
 fn day_and_time(text: &str) -> Option<(&str, Time, bool)> {
     let (day, time) = text.trim().rsplit_once(' ').unwrap_or(("", text.trim()));
     let (hour, minute) = time.split_once(':').filter(|(_, minute)| minute.len() == 2)?;
-    let (hour, minute): (i8, i8) = (hour.parse().ok()?, minute.parse().ok()?);
+    let hour: i8 = hour.parse().ok()?;
+    let minute: i8 = minute.parse().ok()?;
     let is_end_of_day = (hour, minute) == (24, 0);
     Some((day.trim(), Time::new(if is_end_of_day { 0 } else { hour }, minute, 0, 0).ok()?, is_end_of_day))
 }
@@ -73,7 +74,8 @@ impl Window {
         if let Some(first) = date(first_day) {
             let last = if last_day.is_empty() { first } else { date(last_day)? };
             let last = if is_next_day { last.tomorrow().ok()? } else { last };
-            let (from, until) = (first.to_datetime(from), last.to_datetime(until));
+            let from = first.to_datetime(from);
+            let until = last.to_datetime(until);
             return (from < until).then_some(Self::Once { from, until });
         }
         let days = weekdays(first_day)?;

@@ -104,7 +104,8 @@ impl FeedBatch {
 
     /// Adds the entry that follows [`Self::end`].
     pub fn push(&mut self, entry: Arc<FeedEntry>) {
-        (self.end, self.entries) = (self.end + 1, self.entries + 1);
+        self.end += 1;
+        self.entries += 1;
         self.items.push(FeedItem::Entry(self.end, entry));
     }
 

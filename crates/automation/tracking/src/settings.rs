@@ -84,7 +84,8 @@ impl ReaderAddress {
             "postgres" | "postgresql" => Postgres,
             _ => return Err(invalid("the address must begin with https://, http://, syslog+tls:// or postgres://")),
         };
-        let (has_user, has_path) = (!url.username().is_empty(), url.path().len() > 1);
+        let has_user = !url.username().is_empty();
+        let has_path = url.path().len() > 1;
         let problem = match kind {
             _ if url.password().is_some() || url.query_pairs().any(|(name, _)| name == "password") => {
                 "the address must not contain a password; set it as the secret"

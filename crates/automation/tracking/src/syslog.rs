@@ -22,7 +22,8 @@ use crate::{Cause, within};
 const FACILITY_LOCAL0: u8 = 16;
 
 pub(crate) async fn send(access: &ReaderAccess, address: &ReaderAddress, events: &[Value]) -> Result<(), Cause> {
-    let (timeout, started) = (access.timeout, Instant::now());
+    let timeout = access.timeout;
+    let started = Instant::now();
     let name = ServerName::try_from(address.host().to_owned())?;
     let stream = within(timeout, TcpStream::connect((address.host(), address.url.port().unwrap_or(6514)))).await?;
     stream.set_nodelay(true)?;
@@ -65,7 +66,8 @@ fn frame(cluster: &str, event: &Value) -> String {
     };
     let host: String = cluster.chars().filter(char::is_ascii_graphic).take(255).collect();
     let host = if host.is_empty() { "-" } else { &host };
-    let (priority, time) = (FACILITY_LOCAL0 * 8 + severity, event["time"].as_str().unwrap_or("-"));
+    let priority = FACILITY_LOCAL0 * 8 + severity;
+    let time = event["time"].as_str().unwrap_or("-");
     // UTF-8 would require a byte order mark, which JSON parsers refuse.
     let message = format!("<{priority}>1 {time} {host} flotilla - {short_type} - {}", ascii_json(event));
     format!("{} {message}", message.len())

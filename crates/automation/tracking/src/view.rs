@@ -77,14 +77,17 @@ impl FeedView {
                 // The next batch begins with the error.
                 Err(_) if reading.batch.end() > position => return Ok(reading.batch),
                 Err(error) => {
-                    let (first, last, reason) = (segment.first, segment.last, error.to_string());
+                    let first = segment.first;
+                    let last = segment.last;
+                    let reason = error.to_string();
                     return Err(FeedError::Segment { segment: segment.contents, first, last, reason });
                 }
             }
         }
         if !reading.is_full() {
             reading.skip_missing(before_state);
-            let (feed, room) = (self.state.tracking.feed(), limit - reading.batch.entry_count());
+            let feed = self.state.tracking.feed();
+            let room = limit - reading.batch.entry_count();
             let positions = (reading.batch.end().saturating_add(1)..=self.last_position()).take(room);
             positions.map_while(|position| feed.shared(&position)).for_each(|entry| reading.add(Arc::clone(entry)));
         }
@@ -147,7 +150,8 @@ impl BatchReading<'_> {
     /// Only damaged blocks are skipped. An error means that the entries may be readable later.
     fn read_segment(&mut self, segment: &Segment) -> Result<(), SegmentError> {
         let view = self.view;
-        let (state, before_state) = (&*view.state, view.before_state());
+        let state = &*view.state;
+        let before_state = view.before_state();
         let no_store = || SegmentError::Unreachable(std::io::Error::other("this node does not read segments"));
         let store = view.store.as_deref().ok_or_else(no_store)?;
         let reader = match SegmentReader::open(store, state, segment) {

@@ -152,7 +152,8 @@ impl<'a> CsvRows<'a> {
 
     /// Reads the header, if the file has one, and returns the sources with numbers in place of the columns' names.
     pub(crate) fn resolve(&mut self, sources: &[RowSource], has_header: bool) -> Result<Vec<RowSource>, ReadError> {
-        let (mut sources, mut header) = (sources.to_vec(), Row::empty());
+        let mut sources = sources.to_vec();
+        let mut header = Row::empty();
         let mut fields: Vec<_> = sources.iter_mut().flat_map(RowSource::fields_mut).collect();
         let names: Vec<String> = fields.iter().filter_map(|field| field.header()).map(str::to_owned).collect();
         if !names.is_empty() {
@@ -189,7 +190,8 @@ impl<'a> CsvRows<'a> {
 
     /// Reads up to the line break that ends the row.
     fn read_row(&mut self, row: &mut Row) -> Result<(), ReadError> {
-        let (position, delimiter) = (ReadPosition::Line(self.text.line()), self.delimiter);
+        let position = ReadPosition::Line(self.text.line());
+        let delimiter = self.delimiter;
         let failed = |problem: ReadProblem| -> Result<(), ReadError> { Err(ReadError::File { position, problem }) };
         row.position = position;
         row.bytes.clear();

@@ -27,7 +27,8 @@ pub struct NotANumber;
 impl Decimal {
     fn of_digits(is_negative: bool, whole: &str, decimals: &str) -> Option<Self> {
         let decimals = &decimals[..decimals.trim_end_matches('0').len().max(decimals.len().min(DECIMALS_MAX))];
-        let (shown_decimals, mut digits) = (decimals.len(), whole.bytes().chain(decimals.bytes()));
+        let shown_decimals = decimals.len();
+        let mut digits = whole.bytes().chain(decimals.bytes());
         if whole.len() + shown_decimals == 0 || shown_decimals > DECIMALS_MAX {
             return None;
         }
@@ -98,7 +99,8 @@ impl fmt::Display for Decimal {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let digits = format!("{:0width$}", self.units.unsigned_abs(), width = DECIMALS_MAX + 1);
         let (whole, decimals) = digits.split_at(digits.len() - DECIMALS_MAX);
-        let (sign, separator) = (if self.units < 0 { "-" } else { "" }, if self.shown_decimals > 0 { "." } else { "" });
+        let sign = if self.units < 0 { "-" } else { "" };
+        let separator = if self.shown_decimals > 0 { "." } else { "" };
         write!(formatter, "{sign}{whole}{separator}{}", &decimals[..self.shown_decimals])
     }
 }

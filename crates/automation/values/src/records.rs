@@ -89,7 +89,8 @@ impl<'a> FixedRecords<'a> {
         length_bytes: usize,
         charset: Option<Charset>,
     ) -> Result<Self, ReadError> {
-        let (mut input, mut start) = (BufReader::with_capacity(64 << 10, input), Vec::new());
+        let mut input = BufReader::with_capacity(64 << 10, input);
+        let mut start = Vec::new();
         let charset = charset.unwrap_or(Charset::UTF_8);
         input.by_ref().take(UTF_8_MARK.len() as u64).read_to_end(&mut start)?;
         if charset == Charset::UTF_8 && start == UTF_8_MARK {

@@ -83,8 +83,8 @@ impl RowField {
             }
             return number(text, COLUMNS_MAX).map(|column| Self::Span(column - 1, column)).ok_or(Mistake::Column);
         };
-        let ((first, last), most) =
-            (text.split_once('-').unwrap_or((text, text)), length_bytes.unwrap_or(ROW_BYTES_MAX));
+        let (first, last) = text.split_once('-').unwrap_or((text, text));
+        let most = length_bytes.unwrap_or(ROW_BYTES_MAX);
         let span = number(first, most).zip(number(last, most)).filter(|(first, last)| first <= last);
         span.map(|(first, last)| Self::Span(first - 1, last)).ok_or(Mistake::Positions)
     }
@@ -238,8 +238,10 @@ pub(crate) fn read(
     let mut tallies: Vec<Tally> = wanted.iter().map(|_| Tally::default()).collect();
     let mut searches: Vec<OutlierSearch> = wanted.iter().map(|_| OutlierSearch::default()).collect();
     // Only the next row shows whether a row is the last.
-    let (mut row, mut next) = (Row::empty(), Row::empty());
-    let (mut has_row, mut is_first) = (rows.next(&mut row)?, true);
+    let mut row = Row::empty();
+    let mut next = Row::empty();
+    let mut has_row = rows.next(&mut row)?;
+    let mut is_first = true;
     let mut length_before = None;
     let may_have_titles = matches!(checks, RowChecks::Totals { may_have_titles: true, .. });
     let is_csv = matches!(checks, RowChecks::Totals { .. });

@@ -163,7 +163,8 @@ impl<'a> Text<'a> {
         loop {
             self.begin("row", crate::ROW_BYTES_MAX);
             let bytes = self.peek()?;
-            let (is_end, breaks) = (bytes.is_empty(), bytes.iter().take_while(|byte| is_break(**byte)).count());
+            let is_end = bytes.is_empty();
+            let breaks = bytes.iter().take_while(|byte| is_break(**byte)).count();
             if breaks == 0 {
                 return Ok(!is_end);
             }

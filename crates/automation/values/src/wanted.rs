@@ -180,7 +180,8 @@ impl Wanted {
     }
 
     pub(crate) fn add(&self, tally: &mut Tally, found: Found<'_>, position: ReadPosition) {
-        let (mut one, found) = (Tally { count: 1, ..Tally::default() }, found.map(str::trim));
+        let mut one = Tally { count: 1, ..Tally::default() };
+        let found = found.map(str::trim);
         match self.function {
             Function::Count => {}
             Function::Sum => match found.and_then(|text| self.number(text)) {

@@ -72,7 +72,9 @@ impl Document<'_> {
             }
             _ => self.open.push(text_of(tag.local_name().as_ref())?.to_owned()),
         }
-        (self.has_root, self.leaf, self.is_text_cut) = (true, Some(position), false);
+        self.has_root = true;
+        self.leaf = Some(position);
+        self.is_text_cut = false;
         self.text.clear();
         let open = self.open.as_slice();
         self.searches.iter_mut().try_for_each(|search| search.enter(open, position))?;
@@ -176,7 +178,8 @@ pub(crate) fn read(
         text: String::new(),
         is_text_cut: false,
     };
-    let (mut reader, mut token) = (Reader::from_reader(text), Vec::new());
+    let mut reader = Reader::from_reader(text);
+    let mut token = Vec::new();
     loop {
         token.clear();
         reader.get_mut().begin("tag or text", TOKEN_BYTES_MAX);

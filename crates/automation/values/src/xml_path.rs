@@ -92,8 +92,8 @@ impl XmlPath {
         if !rest.is_empty() && !rest.starts_with('/') {
             return Err(Mistake::Path);
         }
-        let (target, tested) =
-            (Target::parse(&format!("{holder}{rest}"))?, Target::parse(&format!("{holder}/{tested}"))?);
+        let target = Target::parse(&format!("{holder}{rest}"))?;
+        let tested = Target::parse(&format!("{holder}/{tested}"))?;
         Ok(Self { target, condition: Some(ElementTest { holder: Target::parse(holder)?, tested, test }) })
     }
 }

@@ -32,9 +32,11 @@ pub(crate) struct ZipLayout {
 impl ZipLayout {
     /// Returns a description of each kind of leftover bytes.
     pub(crate) fn check(self, input: &mut Blocks<'_>) -> Result<Vec<String>, ArchiveError> {
-        let (mut left_out, mut unused_bytes) = (Vec::new(), 0);
+        let mut left_out = Vec::new();
+        let mut unused_bytes = 0;
         for gap in self.gaps {
-            let (length, is_blank) = (gap.end - gap.start, scan(input, &gap)?);
+            let length = gap.end - gap.start;
+            let is_blank = scan(input, &gap)?;
             if gap.start > 0 {
                 unused_bytes += length;
                 continue;

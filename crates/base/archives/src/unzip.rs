@@ -63,7 +63,9 @@ pub(crate) fn unzip(
     let mut archive = open(input, files_max)?;
     let mut entries = list(&archive, files_max, code_page)?;
     let directory_start = archive.central_directory_start();
-    let (mut gaps, mut covered, mut descriptor_bytes) = (Vec::new(), 0, 0);
+    let mut gaps = Vec::new();
+    let mut covered = 0;
+    let mut descriptor_bytes = 0;
     for entry in &mut entries {
         gaps.extend((entry.start > descriptor_bytes + covered).then_some(covered..entry.start));
         let data_start = archive.by_index_raw(entry.index).map_err(ArchiveError::damaged)?.data_start();
@@ -72,7 +74,8 @@ pub(crate) fn unzip(
         if entry.kind != EntryKind::File {
             continue;
         }
-        let (mut contents, mut start) = (archive.by_index(entry.index).map_err(ArchiveError::damaged)?, Vec::new());
+        let mut contents = archive.by_index(entry.index).map_err(ArchiveError::damaged)?;
+        let mut start = Vec::new();
         if file_name(&entry.path).starts_with("._") {
             contents.by_ref().take(4).read_to_end(&mut start).map_err(ArchiveError::damaged)?;
         }
@@ -93,7 +96,8 @@ fn open(mut input: Blocks<'_>, files_max: u32) -> Result<ZipArchive<Blocks<'_>>,
     if announced_zip64_entries(&mut input, directory_bytes_max)? > directory_bytes_max / DIRECTORY_ENTRY_BYTES_MIN {
         return Err(ArchiveError::TooManyFiles(files_max));
     }
-    let (start, allowance) = (input.bytes_at(0, 4)?, input.allowance);
+    let start = input.bytes_at(0, 4)?;
+    let allowance = input.allowance;
     let archive_offset = if start == b"PK\x03\x04" { ArchiveOffset::Known(0) } else { ArchiveOffset::Detect };
     allowance.set(directory_bytes_max);
     let archive = ZipArchive::with_config(Config { archive_offset }, input);
@@ -136,7 +140,10 @@ fn list(archive: &ZipArchive<Blocks<'_>>, files_max: u32, code_page: u32) -> Res
     if archive.has_duplicate_names() {
         return Err(ArchiveError::damaged("two entries have the same name"));
     }
-    let (directory, mut names, mut entries, mut files) = (archive.metadata(), Names::default(), Vec::new(), 0);
+    let directory = archive.metadata();
+    let mut names = Names::default();
+    let mut entries = Vec::new();
+    let mut files = 0;
     for index in 0..directory.len() {
         let entry = directory.entry(index).map_err(ArchiveError::damaged)?;
         let name = decode_name(entry.name_raw(), code_page)?;

@@ -62,6 +62,7 @@ pub fn sorted(tag: u8, members: &[impl AsRef<[u8]>]) -> Vec<u8> {
 
 /// The start of a container of unknown length, up to its content. Five elements remain open; the innermost two enclose the content.
 pub fn open_container(kind: &[u8], fields: &[u8], content_fields: &[u8]) -> Vec<u8> {
-    let (sequence, explicit): (&[u8], &[u8]) = (&[SEQUENCE, INDEFINITE], &[context(0), INDEFINITE]);
+    let sequence: &[u8] = &[SEQUENCE, INDEFINITE];
+    let explicit: &[u8] = &[context(0), INDEFINITE];
     [sequence, &identifier(kind), explicit, sequence, fields, sequence, content_fields, explicit].concat()
 }

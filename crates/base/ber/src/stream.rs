@@ -192,7 +192,8 @@ impl Decoder {
             if self.has_content {
                 return Err(BerError::Unexpected);
             }
-            (self.is_in_content, self.has_content) = (true, true);
+            self.is_in_content = true;
+            self.has_content = true;
         } else {
             let value_bytes = length.filter(|_| is_primitive).unwrap_or(0);
             self.tree_bytes = self.tree_bytes.saturating_add(value_bytes).saturating_add(size_of::<Element>() as u64);

@@ -63,7 +63,8 @@ pub fn alone(points: &[Point], x: &Scale, y: &Scale) -> Vec<(f64, f64)> {
 
 /// The area between two lines whose points have the same x coordinates.
 pub fn band(upper: &[Point], lower: &[Point], x: &Scale, y: &Scale) -> String {
-    let (upper, lower) = (parts(upper, x, y), parts(lower, x, y));
+    let upper = parts(upper, x, y);
+    let lower = parts(lower, x, y);
     let mut path = String::new();
     for (upper, lower) in upper.iter().zip(&lower).filter(|(upper, _)| upper.len() > 1) {
         for (index, (x, y)) in upper.iter().chain(lower.iter().rev()).enumerate() {
@@ -79,9 +80,11 @@ pub fn stacked_bars(points: &[Point], below: &mut [f64], x: &Scale, y: &Scale) -
     let mut path = String::new();
     for (point, below) in points.iter().zip(below) {
         let Some(value) = point.y.filter(|value| *value > 0.0) else { continue };
-        let (left, bottom) = (x.position(point.x - 0.4), y.position(*below));
+        let left = x.position(point.x - 0.4);
+        let bottom = y.position(*below);
         *below += value;
-        let (wide, high) = (x.position(point.x + 0.4) - left, bottom - y.position(*below));
+        let wide = x.position(point.x + 0.4) - left;
+        let high = bottom - y.position(*below);
         let _ = write!(path, "M{left:.1} {bottom:.1}v-{high:.1}h{wide:.1}v{high:.1}z");
     }
     path

@@ -106,7 +106,8 @@ pub fn times(span_s: f64, wanted: usize) -> Vec<f64> {
 
 /// The ends of a logarithmic axis for these positive values. They are round and always differ.
 pub fn logarithmic_ends(lowest: f64, highest: f64) -> (f64, f64) {
-    let (low, mut high) = (round_below(lowest), round_below(highest));
+    let low = round_below(lowest);
+    let mut high = round_below(highest);
     if round_value(high) < highest || high == low {
         high += 1;
     }

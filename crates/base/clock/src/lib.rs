@@ -102,7 +102,8 @@ mod tests {
         assert_eq!(clock.now_us(), None, "nobody has compared the clocks");
         for set_ms in [machine_ms() + 86_400_000, machine_ms() - 86_400_000, 0] {
             clock.set(set_ms);
-            let (first_us, second_us) = (clock.now_us().unwrap(), clock.now_us().unwrap());
+            let first_us = clock.now_us().unwrap();
+            let second_us = clock.now_us().unwrap();
             assert!(first_us <= second_us, "it does not go back by itself");
             assert!((set_ms..set_ms + 60_000).contains(&(first_us / 1000)), "{set_ms}: {first_us}");
         }

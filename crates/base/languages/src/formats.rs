@@ -24,7 +24,8 @@ impl Language {
     /// `512 B`, `4.2 kB` or `13 MB`.
     pub fn size(self, bytes: u64) -> String {
         let units: Vec<_> = self.pattern("language.sizes").unwrap_or("B").split(' ').collect();
-        let (mut value, mut unit) = (bytes as f64, 0);
+        let mut value = bytes as f64;
+        let mut unit = 0;
         while value >= 999.5 && unit + 1 < units.len() {
             value /= 1000.0;
             unit += 1;

@@ -44,7 +44,8 @@ mod tests {
 
     #[test]
     fn pauses_double_until_the_loop_has_run_for_a_while() {
-        let (mut pauses, short) = (Pauses::default(), Duration::from_secs(1));
+        let mut pauses = Pauses::default();
+        let short = Duration::from_secs(1);
         assert_eq!([(); 3].map(|()| pauses.after(short).as_millis()), [10, 20, 40]);
         assert_eq!((0..20).map(|_| pauses.after(short)).last(), Some(LONGEST));
         assert_eq!(pauses.after(STABLE_AFTER), FIRST);

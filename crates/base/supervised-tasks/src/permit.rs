@@ -58,7 +58,8 @@ mod tests {
 
     #[tokio::test]
     async fn work_that_is_ready_does_not_continue_without_its_permit() {
-        let (is_valid, acts) = (Arc::new(AtomicBool::new(true)), AtomicU32::new(0));
+        let is_valid = Arc::new(AtomicBool::new(true));
+        let acts = AtomicU32::new(0);
         let shared = Arc::clone(&is_valid);
         let permit = WorkPermit::new(move || shared.load(SeqCst));
         let mut work = pin!(async {

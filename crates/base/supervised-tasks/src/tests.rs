@@ -10,10 +10,13 @@ fn status(loops: &Loops) -> (u64, bool, Option<String>) {
 
 #[tokio::test(start_paused = true)]
 async fn a_loop_runs_again_after_each_panic_until_it_returns() {
-    let (loops, runs) = (Loops::default(), Arc::new(AtomicU32::new(0)));
-    let (seen, counted) = (loops.clone(), Arc::clone(&runs));
+    let loops = Loops::default();
+    let runs = Arc::new(AtomicU32::new(0));
+    let seen = loops.clone();
+    let counted = Arc::clone(&runs);
     let kept = loops.keep("repair", move || {
-        let (run, seen) = (counted.fetch_add(1, Ordering::Relaxed), seen.clone());
+        let run = counted.fetch_add(1, Ordering::Relaxed);
+        let seen = seen.clone();
         async move {
             tokio::task::yield_now().await;
             assert_eq!(status(&seen).0, u64::from(run));
@@ -47,7 +50,8 @@ async fn a_panic_is_reported_during_the_pause_and_afterwards() {
 
 #[test]
 fn a_thread_keeps_its_state_across_a_panic() {
-    let (loops, mut runs) = (Loops::default(), Vec::new());
+    let loops = Loops::default();
+    let mut runs = Vec::new();
     loops.keep_blocking("appender", || {
         runs.push(status(&loops).0);
         assert!(runs.len() > 2, "not yet");

@@ -52,7 +52,8 @@ impl<S: AsyncRead + Unpin> AsyncRead for BurstReader<S> {
         this.consumed += count;
         // The reader of a short message may not ask again for hours.
         if this.buffer().is_empty() && this.consumed < this.capacity {
-            (this.buffer, this.consumed) = (Vec::new(), 0);
+            this.buffer = Vec::new();
+            this.consumed = 0;
         }
         Poll::Ready(Ok(()))
     }
@@ -96,7 +97,8 @@ mod tests {
         let sent: Vec<u8> = (0..=255).collect();
         for (capacity, step) in [(64, 1), (64, 32), (100, 16), (8, 64)] {
             let (mut near, far) = duplex(1024);
-            let (mut reader, mut received) = (BurstReader::with_capacity(capacity, far), vec![0; sent.len()]);
+            let mut reader = BurstReader::with_capacity(capacity, far);
+            let mut received = vec![0; sent.len()];
             near.write_all(&sent).await.unwrap();
             for piece in received.chunks_mut(step) {
                 reader.read_exact(piece).await.unwrap();

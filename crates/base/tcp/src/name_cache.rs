@@ -87,7 +87,8 @@ impl NameCache {
 
     /// The addresses to dial now, and the pending lookup that may still yield more.
     pub(crate) async fn candidates(&self, name: &str) -> Result<(Candidates, Option<Lookup>), LookupError> {
-        let (mut lookup, known) = (self.look_up(name), self.known(name));
+        let mut lookup = self.look_up(name);
+        let known = self.known(name);
         if known.addresses.is_empty() {
             let found = timeout(LOOKUP_TIMEOUT, lookup).await.map_err(|_| LookupError::Silence(LOOKUP_TIMEOUT))??;
             return Ok((Candidates { addresses: found, proven: None }, None));
@@ -144,7 +145,8 @@ impl NameCache {
     }
 
     fn start(&self, name: &str) -> Lookup {
-        let (names, name) = (self.clone(), name.to_owned());
+        let names = self.clone();
+        let name = name.to_owned();
         // The task ends when the system's resolver returns, whether or not a caller is still waiting.
         let task = tokio::spawn(async move {
             let found = match (names.resolver)(name.clone()).await {

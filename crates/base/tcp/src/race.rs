@@ -51,9 +51,11 @@ where
     };
     add(&mut waiting, &mut known, addresses);
     let mut more = pin!(more);
-    let (mut running, mut failures) = (FuturesUnordered::new(), Vec::new());
+    let mut running = FuturesUnordered::new();
+    let mut failures = Vec::new();
     let mut next_start = Instant::now();
-    let (mut last_start, mut refused_at) = (next_start, None::<Instant>);
+    let mut last_start = next_start;
+    let mut refused_at = None::<Instant>;
     loop {
         if next_start <= Instant::now()
             && let Some(address) = waiting.pop_front()

@@ -62,7 +62,9 @@ fn measure(text: &str, nodes_max: u32) -> Result<(), XmlError> {
     check_count(text.matches('=').count())?;
     // The number of namespaces in scope for each open element.
     let mut open: Vec<usize> = Vec::new();
-    let (mut rest, mut sections, mut copied_namespaces) = (text, 0, 0);
+    let mut rest = text;
+    let mut sections = 0;
+    let mut copied_namespaces = 0;
     while let Some((_, markup)) = rest.split_once('<') {
         rest = if let Some(comment) = markup.strip_prefix("!--") {
             behind(comment, "-->")?
@@ -106,7 +108,8 @@ struct StartTag<'a> {
 impl<'a> StartTag<'a> {
     /// `text` starts after the `<`.
     fn read(text: &'a str) -> Result<Self, XmlError> {
-        let (mut rest, mut namespaces) = (text, 0);
+        let mut rest = text;
+        let mut namespaces = 0;
         for _ in 0..=ATTRIBUTES_MAX {
             let (names, delimited) = rest.split_at(rest.find(['"', '\'', '>']).ok_or_else(unfinished)?);
             let (delimiter, after) = delimited.split_at(1);

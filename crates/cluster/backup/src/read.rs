@@ -285,7 +285,8 @@ impl ArchiveReader<'_> {
         beside: Option<&ContentFolder>,
         password: Option<&Password>,
     ) -> Result<(), ArchiveError> {
-        let (mut missing, mut first) = (0, String::new());
+        let mut missing = 0;
+        let mut first = String::new();
         let known_missing = end.missing_contents();
         for (id, row) in state.state.contents.iter() {
             let name = ContentName { id: *id, hash: row.hash };

@@ -229,7 +229,9 @@ impl<R: Read> SealedReader<R> {
             }));
         };
         piece.truncate(length);
-        (self.open, self.position, self.is_over) = (piece, 0, is_last);
+        self.open = piece;
+        self.position = 0;
+        self.is_over = is_last;
         self.number += 1;
         Ok(())
     }
@@ -280,7 +282,8 @@ mod tests {
 
     #[test]
     fn decryption_needs_the_right_password_and_the_whole_file() {
-        let (own, other) = (password("own"), password("other"));
+        let own = password("own");
+        let other = password("other");
         for length in [0, 1, PIECE_BYTES - 1, PIECE_BYTES, PIECE_BYTES + 1, 3 * PIECE_BYTES] {
             let plain: Vec<u8> = (0..length).map(|index| (index % 251) as u8).collect();
             let whole = sealed(&plain, &own);

@@ -45,7 +45,8 @@ fn files() -> Vec<(ContentName, Vec<u8>)> {
 }
 
 fn state() -> State {
-    let (mut state, alice) = (State::default(), AccountName::parse("alice").unwrap());
+    let mut state = State::default();
+    let alice = AccountName::parse("alice").unwrap();
     let authority =
         Authority { fingerprint: "ca".to_owned(), certificate_pem: "PEM".to_owned(), node: None, added_ms: 1 };
     let mut commands = vec![
@@ -119,7 +120,8 @@ fn written(
 }
 
 fn read_back(archive: &[u8], password: Option<&Password>) -> Result<(Restorable, Taken), ArchiveError> {
-    let (mut taken, source) = (Taken::default(), Source::stream(Box::new(std::io::Cursor::new(archive.to_vec()))));
+    let mut taken = Taken::default();
+    let source = Source::stream(Box::new(std::io::Cursor::new(archive.to_vec())));
     read(source, password, &std::env::temp_dir(), &mut taken, &Meter::default()).map(|restorable| (restorable, taken))
 }
 
@@ -180,7 +182,8 @@ fn truncated_or_altered_archives_are_rejected() {
 
 #[test]
 fn errors_describe_the_problem() {
-    let (own, other) = (password("own"), password("other"));
+    let own = password("own");
+    let other = password("other");
     let sealed = written(&beginning(), Some(&own), None, &files());
     let plain = written(&beginning(), None, None, &files());
     // The state and the end document are the last parts.
@@ -203,7 +206,8 @@ fn errors_describe_the_problem() {
 
 #[test]
 fn archives_in_the_same_folder_share_their_content_files() {
-    let (folder, own) = (tempfile::tempdir().unwrap(), password("own"));
+    let folder = tempfile::tempdir().unwrap();
+    let own = password("own");
     for (name, files) in [("a.tar", files()), ("b.tar", Vec::new())] {
         let archive = written(&beginning(), Some(&own), Some(folder.path()), &files);
         std::fs::write(folder.path().join(name), archive).unwrap();

@@ -111,7 +111,8 @@ pub(crate) fn decode(payload: &Payload) -> Result<Vec<Command>, BatchError> {
         if rest.is_empty()
             && let Some(next) = pieces.next()
         {
-            (piece, rest) = (next, next);
+            piece = next;
+            rest = next;
         }
         let (command, behind) = take_command(piece, rest)?;
         commands.push(command);
@@ -142,7 +143,8 @@ mod tests {
     #[test]
     fn joined_pieces_form_one_batch() {
         for (left, right) in [(0, 1), (1, 0), (3, 4), (100, 60), (500, 524)] {
-            let (left, right) = (ticks(left), ticks(right));
+            let left = ticks(left);
+            let right = ticks(right);
             let pieces = [Commands::encode(&left).unwrap(), Commands::encode(&right).unwrap()];
             assert!(pieces[0].fits_with(&pieces[1]));
             let decoded = decode(&join(pieces.iter())).unwrap();

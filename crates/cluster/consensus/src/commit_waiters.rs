@@ -86,7 +86,9 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_peer_awaits_a_commit_after_forwarding_a_batch_or_requesting_a_read() {
-        let (reader, sender, idle) = (NodeId(1), NodeId(2), NodeId(3));
+        let reader = NodeId(1);
+        let sender = NodeId(2);
+        let idle = NodeId(3);
         let awaited = Arc::new(CommitWaiters::default());
         let waits = |peer, told| awaited.beyond(peer, told).now_or_never().is_some();
         assert!(!waits(reader, 0) && !waits(sender, 0));

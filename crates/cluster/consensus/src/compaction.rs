@@ -84,7 +84,9 @@ mod tests {
     #[test]
     fn large_states_are_written_less_often() {
         let config = Config::new(NodeId(1));
-        let (entries, bytes, time) = (config.snapshot_entries, config.snapshot_bytes, config.snapshot_pause);
+        let entries = config.snapshot_entries;
+        let bytes = config.snapshot_bytes;
+        let time = config.snapshot_pause;
         for (since, snapshot_bytes, expected) in [
             ((0, 0), 0, false),
             ((entries, 0), 0, true),
@@ -106,7 +108,9 @@ mod tests {
     #[test]
     fn the_snapshot_is_delayed_while_the_log_grows_fast() {
         let config = Config::new(NodeId(1));
-        let (entries, bytes, pause) = (config.snapshot_entries, config.snapshot_bytes, config.snapshot_pause);
+        let entries = config.snapshot_entries;
+        let bytes = config.snapshot_bytes;
+        let pause = config.snapshot_pause;
         for (since, time, expected) in [
             ((0, bytes), pause / 2, false),
             ((entries, 0), pause / 2, false),

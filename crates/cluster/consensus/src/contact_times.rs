@@ -53,7 +53,8 @@ impl ContactTimes {
 
     /// Records a message of the primary of `term`. Call this before the message can take effect.
     pub(crate) fn on_primary_message(&self, term: u64) {
-        let (mut last, now) = (self.0.lock(), Instant::now());
+        let mut last = self.0.lock();
+        let now = Instant::now();
         if term > last.term {
             last.before_term = last.before_term.max(last.in_term);
             last.term = term;

@@ -28,7 +28,8 @@ pub enum EraseError {
 impl Consensus {
     /// Returns when no file of the log holds data that had left the state before the call. Waits for as long as a snapshot takes.
     pub async fn erase_history(&self) -> Result<(), EraseError> {
-        let (inner, applied) = (&self.inner, self.view().index);
+        let inner = &self.inner;
+        let applied = self.view().index;
         if let Some(reason) = self.snapshot_failure() {
             return Err(EraseError::Snapshot(reason));
         }

@@ -59,8 +59,11 @@ mod tests {
 
     #[test]
     fn a_read_never_ends_before_the_declaration_of_its_node() {
-        let (losses, lost, other) = (PendingLosses::default(), NodeId(3), NodeId(2));
-        let (first, second) = (losses.begin(lost, || (4, 210)), losses.begin(lost, || (4, 212)));
+        let losses = PendingLosses::default();
+        let lost = NodeId(3);
+        let other = NodeId(2);
+        let first = losses.begin(lost, || (4, 210));
+        let second = losses.begin(lost, || (4, 212));
         assert_eq!(losses.read_index(other, 4, 209), Some(209));
         drop(first);
         assert_eq!(losses.read_index(lost, 4, 209), None);

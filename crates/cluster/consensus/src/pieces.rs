@@ -32,7 +32,8 @@ impl Pieces {
     pub(crate) fn place_of(&self, part: &Bytes) -> Option<u64> {
         let mut before = 0;
         for piece in self.iter() {
-            let (room, part) = (piece.as_ptr_range(), part.as_ptr_range());
+            let room = piece.as_ptr_range();
+            let part = part.as_ptr_range();
             if room.start <= part.start && part.end <= room.end {
                 return Some((before + part.start.addr() - room.start.addr()) as u64);
             }

@@ -183,7 +183,8 @@ impl Consensus {
         let terms = TermGuard(reader.clone());
         let gate =
             RecoveryGate { is_enabled: config.needs_recovery, log: reader.clone(), published: Arc::clone(&published) };
-        let (times, closed) = (Arc::new(ContactTimes::new()), CancellationToken::new());
+        let times = Arc::new(ContactTimes::new());
+        let closed = CancellationToken::new();
         let clients = PeerClients {
             node: config.node,
             transport: Arc::clone(&transport),
@@ -198,7 +199,8 @@ impl Consensus {
         let raft = Raft::new(config.node.0, raft_config, clients, storage.log.clone(), state_machine).await;
         let raft = until_running(raft, &storage.log, storage.is_in_place).await?;
 
-        let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
+        let stop = CancellationToken::new();
+        let tasks = TaskTracker::new();
         let contact = Arc::new(LeaderContact::new(config.rank, times));
         let divergence = Arc::new(Divergence::default());
         let history =
@@ -211,7 +213,8 @@ impl Consensus {
             published: Arc::clone(&published),
         };
         let proposer = Proposer::start(dispatcher, config.propose_timeout(), stop.clone(), &tasks, &config.loops);
-        let (heard, votes) = (Arc::clone(&contact), Arc::clone(&right));
+        let heard = Arc::clone(&contact);
+        let votes = Arc::clone(&right);
         let inner = Inner {
             raft_server: RaftServer::new(raft.clone(), disk.clone(), payloads.clone(), heard, terms, votes, history),
             forward_server: ForwardServer::new(raft.clone(), config.propose_timeout(), awaited.clone(), gate.clone()),
@@ -263,14 +266,18 @@ async fn until_running(
 }
 
 fn start_loops(inner: &Inner) {
-    let (loops, timeouts) = (&inner.config.loops, Timeouts::new(&inner.config));
-    let (raft, contact, right, log) =
-        (inner.raft.clone(), Arc::clone(&inner.contact), Arc::clone(&inner.right), inner.log.reader());
+    let loops = &inner.config.loops;
+    let timeouts = Timeouts::new(&inner.config);
+    let raft = inner.raft.clone();
+    let contact = Arc::clone(&inner.contact);
+    let right = Arc::clone(&inner.right);
+    let log = inner.log.reader();
     let stand = move || stand_in_order(raft.clone(), Arc::clone(&contact), timeouts, Arc::clone(&right), log.clone());
     spawn_until_stop(inner, loops.keep("elections", stand));
 
-    let (divergence, right, transport) =
-        (Arc::clone(&inner.divergence), Arc::clone(&inner.right), Arc::clone(&inner.transport));
+    let divergence = Arc::clone(&inner.divergence);
+    let right = Arc::clone(&inner.right);
+    let transport = Arc::clone(&inner.transport);
     let confirm = move || confirm_divergence(Arc::clone(&divergence), Arc::clone(&right), Arc::clone(&transport));
     spawn_until_stop(inner, loops.keep("divergence", confirm));
 
@@ -279,10 +286,15 @@ fn start_loops(inner: &Inner) {
     let period = inner.config.heartbeat_interval();
     spawn_until_stop(inner, loops.keep("heartbeats", move || beat(raft.clone(), roles.subscribe(), period)));
 
-    let (raft, published, config) = (inner.raft.clone(), Arc::clone(&inner.published), inner.config.clone());
+    let raft = inner.raft.clone();
+    let published = Arc::clone(&inner.published);
+    let config = inner.config.clone();
     let log = inner.log.reader();
     let snapshot = move || {
-        let (raft, published, log, config) = (raft.clone(), Arc::clone(&published), log.clone(), config.clone());
+        let raft = raft.clone();
+        let published = Arc::clone(&published);
+        let log = log.clone();
+        let config = config.clone();
         async move {
             let purging = purge_behind_snapshots(&raft, &published, &log, &config);
             join(snapshot_when_due(&raft, &published, &config), purging).await;

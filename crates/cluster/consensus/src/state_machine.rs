@@ -299,7 +299,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, snapshot: SnapshotFile) -> Result<(), io::Error> {
         let snapshots = self.snapshots.clone();
-        let (copy, view) = (meta.clone(), self.published.view());
+        let copy = meta.clone();
+        let view = self.published.view();
         let install = move || snapshots.install(&copy, snapshot, &view.state).map_err(io::Error::other);
         let state = run_blocking(self.snapshots.disk().as_ref(), install).await?;
         *self.machine = Machine::from_snapshot(meta, state);
@@ -331,7 +332,8 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     type SnapshotData = SnapshotFile;
 
     async fn build_snapshot(&mut self) -> Result<RaftSnapshot, io::Error> {
-        let (machine, snapshots) = (self.machine.clone(), self.snapshots.clone());
+        let machine = self.machine.clone();
+        let snapshots = self.snapshots.clone();
         let published = Arc::clone(&self.published);
         let build = move || {
             let built = snapshots.build(&machine.meta(), machine.state());
@@ -356,7 +358,8 @@ impl SnapshotBuilder {
     /// Schedules another attempt and returns the previous snapshot. Raft stops on any error, but it ignores a snapshot that is not newer
     /// than its own, and therefore keeps the log.
     async fn keep_former(&self, reason: String, is_disk_full: bool) -> Result<RaftSnapshot, io::Error> {
-        let (snapshots, index) = (self.snapshots.clone(), self.machine.applied().map_or(0, |id| id.index));
+        let snapshots = self.snapshots.clone();
+        let index = self.machine.applied().map_or(0, |id| id.index);
         let give_up = move || Ok(snapshots.give_up(index, reason));
         let failure = run_blocking(self.snapshots.disk().as_ref(), give_up).await?;
         let pause = failure.pause(is_disk_full);

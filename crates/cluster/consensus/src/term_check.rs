@@ -55,7 +55,9 @@ pub(crate) async fn handle(raft: &Raft, from: NodeId, awaited: &CommitWaiters) -
 /// Returns a view that includes every write acknowledged before the call. `None` if the primary has to confirm the read.
 pub(crate) async fn linearizable_view(inner: &Inner, timeout: Duration) -> Option<Arc<View>> {
     // The log has a new term before this node votes in it. The metrics follow later.
-    let (node, term, transport) = (inner.config.node, inner.log.reader().term(), inner.transport.as_ref());
+    let node = inner.config.node;
+    let term = inner.log.reader().term();
+    let transport = inner.transport.as_ref();
     let (primary, membership) = {
         let metrics = inner.raft.server_metrics();
         let metrics = metrics.borrow_watched();

@@ -101,10 +101,12 @@ async fn write_large(store: &BlobStore, blob: u128, source: &Bytes, total: usize
 async fn large(folder: &Path, direct_io: bool, streams: usize) {
     let source = random_bytes(64 << 20);
     let total = (1 << 30) / streams;
-    let (mut speeds, mut processor) = (Vec::new(), Vec::new());
+    let mut speeds = Vec::new();
+    let mut processor = Vec::new();
     for _ in 0..RUNS {
         let (_directory, store) = open(folder, |config| config.direct_io = direct_io);
-        let (begin, used) = (Instant::now(), processor_time());
+        let begin = Instant::now();
+        let used = processor_time();
         join_all((0..streams).map(|stream| write_large(&store, stream as u128, &source, total, 16 << 10))).await;
         speeds.push((1u64 << 30) as f64 / 1e6 / begin.elapsed().as_secs_f64());
         processor.push((processor_time() - used).as_secs_f64());
@@ -118,13 +120,18 @@ async fn large(folder: &Path, direct_io: bool, streams: usize) {
 
 async fn small(folder: &Path, direct_io: bool, appenders: usize, clients: usize, size: usize) {
     let bytes = random_bytes(size);
-    let (mut rates, mut processor, mut batch) = (Vec::new(), Vec::new(), 0.0);
+    let mut rates = Vec::new();
+    let mut processor = Vec::new();
+    let mut batch = 0.0;
     for _ in 0..RUNS {
         let (_directory, store) = open(folder, |config| (config.direct_io, config.appenders) = (direct_io, appenders));
         let next = Arc::new(AtomicU64::new(0));
-        let (begin, used) = (Instant::now(), processor_time());
+        let begin = Instant::now();
+        let used = processor_time();
         let workers = (0..clients).map(|_| {
-            let (store, next, bytes) = (store.clone(), Arc::clone(&next), bytes.clone());
+            let store = store.clone();
+            let next = Arc::clone(&next);
+            let bytes = bytes.clone();
             tokio::spawn(async move {
                 while begin.elapsed() < Duration::from_secs(2) {
                     let mut writer = store
@@ -171,7 +178,8 @@ async fn read(folder: &Path) {
                 } else {
                     file.set_len(BYTES).unwrap();
                 }
-                let (begin, used) = (Instant::now(), processor_time());
+                let begin = Instant::now();
+                let used = processor_time();
                 let range = ByteRange::new(start..start + PART_BYTES);
                 let mut chunks = store.reader(BlobId(1)).await.unwrap().stream(range).unwrap();
                 while let Some(chunk) = chunks.next().await {
@@ -194,10 +202,13 @@ async fn read(folder: &Path) {
 async fn start(folder: &Path) {
     const BLOBS: u64 = 1_000_000;
     let (directory, store) = open(folder, |_| {});
-    let (next, bytes) = (Arc::new(AtomicU64::new(0)), random_bytes(100));
+    let next = Arc::new(AtomicU64::new(0));
+    let bytes = random_bytes(100);
     let begin = Instant::now();
     let workers = (0..256).map(|_| {
-        let (store, next, bytes) = (store.clone(), Arc::clone(&next), bytes.clone());
+        let store = store.clone();
+        let next = Arc::clone(&next);
+        let bytes = bytes.clone();
         tokio::spawn(async move {
             loop {
                 let number = next.fetch_add(1, Ordering::Relaxed);

@@ -92,7 +92,8 @@ impl BufferPool {
 
     /// Keeps a buffer for reuse unless the pool is full. A huge page can only be freed whole, so its buffers are kept until all are idle.
     fn keep(&self, storage: BytesMut) {
-        let (capacity, page) = (storage.len(), page_of(&storage));
+        let capacity = storage.len();
+        let page = page_of(&storage);
         let class = class_of(capacity);
         let too_many = self.idle_bytes.fetch_add(capacity, Ordering::Relaxed) + capacity > self.idle_limit_bytes;
         if too_many && capacity < HUGE_PAGE_BUFFER {

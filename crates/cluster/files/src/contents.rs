@@ -33,7 +33,8 @@ pub struct Location {
 impl Location {
     /// `None` if the state does not have these contents.
     pub fn of(state: &State, contents: BlobId) -> Option<Self> {
-        let (blob, row) = (state.contents.blob_of(contents), state.contents.row_of(contents)?);
+        let blob = state.contents.blob_of(contents);
+        let row = state.contents.row_of(contents)?;
         let (length, _) = state.contents.clear_digest(contents)?;
         let mut holders = row.holders.clone();
         holders.sort_by_key(|node| !state.members.get(node).is_some_and(Member::is_up));
@@ -52,7 +53,9 @@ impl Location {
 
     /// An upload that no command references yet.
     pub fn of_upload(blob: BlobId, upload: &StoredBlob) -> Self {
-        let (length, holders, is_encrypted) = (upload.length, upload.nodes.clone(), upload.encryption.is_some());
+        let length = upload.length;
+        let holders = upload.nodes.clone();
+        let is_encrypted = upload.encryption.is_some();
         Self { contents: blob, length, blob, stored: upload.stored_digest(), is_encrypted, holders, carried: None }
     }
 
@@ -126,7 +129,9 @@ pub(crate) fn open_gathered(
 }
 
 pub(crate) async fn open_partial_copy(files: &Files, copy: PartialCopy) -> Result<(u64, ChunkStream), StreamError> {
-    let (blob, copy_length, mut stored) = (copy.blob, copy.length, copy.chunks());
+    let blob = copy.blob;
+    let copy_length = copy.length;
+    let mut stored = copy.chunks();
     let first = stored.next().await.transpose()?.unwrap_or_default();
     // No row says whether the sender encrypted. Clear bytes that only look like a header fail their check, and are not rescued.
     let is_encrypted = key_number(&first).is_ok();
@@ -151,7 +156,8 @@ impl Pass {
             return Ok(Self { stored: open(wanted, Checks::Here).await?, opener: None });
         }
         let opener = Opener::new(files.config.keyring.clone(), blob, length, wanted);
-        let ((header, chunks), checks) = (opener.stored_ranges(), Checks::ByCaller { skipped });
+        let (header, chunks) = opener.stored_ranges();
+        let checks = Checks::ByCaller { skipped };
         let stored = match header {
             None => open(chunks, checks).await?,
             Some(header) => {
@@ -192,7 +198,8 @@ impl Reading {
                 return Err(error);
             }
             if let Some(moved) = self.location.moved(&self.files) {
-                (self.location, self.skipped) = (moved, 0);
+                self.location = moved;
+                self.skipped = 0;
             } else if is_changed {
                 Counters::add(&self.files.store.counters().corrupt_found, 1);
                 tracing::error!(blob = %self.location.blob, %error, "a copy of encrypted contents fails its check; trying another");

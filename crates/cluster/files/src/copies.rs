@@ -84,7 +84,8 @@ impl<'a> Copies<'a> {
     /// Makes copies until the log would record them. A node that may have had the whole blob is not sent it again, because the removal of its first
     /// copy may arrive late.
     async fn reach_zones(&mut self) -> Result<(), UploadError> {
-        let (files, started) = (self.files, Instant::now());
+        let files = self.files;
+        let started = Instant::now();
         let mut sent: Vec<(NodeId, Instant)> = self.open.iter().map(|node| (*node, started)).collect();
         let mut last_contact = started;
         loop {
@@ -127,7 +128,8 @@ impl<'a> Copies<'a> {
             self.open.contains(node) && since.elapsed() < files.config.replica_patience && is_running
         };
         let expected: Vec<NodeId> = sent.iter().filter(is_expected).map(|(node, _)| *node).collect();
-        let (blob, node) = (self.blob, files.node);
+        let blob = self.blob;
+        let node = files.node;
         let progress = CopyProgress { blob, node, good: &self.good, expected: &expected, refused: &self.refused };
         progress.next(state, |spare| files.reaches(spare) && sent.iter().all(|(tried, _)| *tried != spare))
     }
@@ -164,7 +166,10 @@ impl<'a> Copies<'a> {
     fn send_again(&mut self, node: NodeId) {
         Counters::add(&self.files.store.counters().replica_replays, 1);
         self.open.push(node);
-        let (files, blob, digest, holders) = (self.files.clone(), self.blob, self.digest, self.good.clone());
+        let files = self.files.clone();
+        let blob = self.blob;
+        let digest = self.digest;
+        let holders = self.good.clone();
         let sending = async move {
             let sent =
                 async { send_copy(&files, blob, digest, read_copy(&files, blob, digest, holders).await?, node).await };
@@ -179,7 +184,8 @@ impl<'a> Copies<'a> {
 
 /// Copies a finished upload to further nodes, until it has the copies and zones that `state` requires.
 pub(crate) async fn add_copies(files: &Files, state: &State, blob: BlobId, stored: &mut StoredBlob) {
-    let (digest, gathered) = (stored.stored_digest(), stored.gathered.take());
+    let digest = stored.stored_digest();
+    let gathered = stored.gathered.take();
     // The log may not stand for more copies than were planned, so a small upload now needs all of them on disk.
     if let Some(bytes) = &gathered {
         stored.nodes.clear();

@@ -184,7 +184,9 @@ impl State {
                 return Err(error);
             };
             Counters::add(&self.files.store.counters().read_failovers, 1);
-            (self.current, self.origin, self.begun_at) = (next, origin, self.position);
+            self.current = next;
+            self.origin = origin;
+            self.begun_at = self.position;
         }
     }
 

@@ -38,7 +38,8 @@ impl FanOut {
         let begin = |&node: &NodeId| {
             let (pieces, waiting) = mpsc::channel(files.config.replica_queue_chunks.max(1));
             let (sealed, seal) = oneshot::channel();
-            let (sender, chunks) = (files.clone(), chunks_of(waiting, sealed));
+            let sender = files.clone();
+            let chunks = chunks_of(waiting, sealed);
             let sending = files.runtime.spawn(async move {
                 tokio::select! {
                     biased;

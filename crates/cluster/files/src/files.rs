@@ -181,7 +181,8 @@ impl Files {
         if nodes.is_empty() {
             return;
         }
-        let (replicator, limit) = (Arc::clone(&self.replicator), self.config.replica_finish_timeout);
+        let replicator = Arc::clone(&self.replicator);
+        let limit = self.config.replica_finish_timeout;
         // The task ends after the last response or timeout.
         self.runtime.spawn(async move {
             for node in nodes {

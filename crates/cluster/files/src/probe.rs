@@ -49,7 +49,9 @@ impl DiskProbe {
                 io::ErrorKind::TimedOut.into(),
             ));
         }
-        let (path, gate, running) = (self.path.clone(), self.store.gate(), ProbeGuard(Arc::clone(&self.running)));
+        let path = self.path.clone();
+        let gate = self.store.gate();
+        let running = ProbeGuard(Arc::clone(&self.running));
         let folders = self.store.folders();
         let probing = self.store.runtime().spawn_blocking(move || {
             let begin = Instant::now();

@@ -28,7 +28,8 @@ pub(crate) async fn verify_all(files: &Files, blobs: Vec<BlobId>) -> Vec<Result<
 }
 
 pub(crate) async fn scrub(files: &Files, blobs: &[BlobId]) -> ScrubReport {
-    let (results, mut report) = (verify_all(files, blobs.to_vec()).await, ScrubReport::default());
+    let results = verify_all(files, blobs.to_vec()).await;
+    let mut report = ScrubReport::default();
     for (blob, result) in blobs.iter().zip(results) {
         match result {
             // Deleted since it was listed.

@@ -62,7 +62,8 @@ impl UploadRequest {
     /// The request for the ciphertext. The limit and the checksum apply to the clear bytes.
     fn encrypted(&self) -> Self {
         let gathered_max = if self.gathered_max == 0 { 0 } else { stored_length(self.gathered_max as u64) as usize };
-        let (length, gathered_max) = (self.length.map(stored_length), gathered_max.min(GATHERED_MAX));
+        let length = self.length.map(stored_length);
+        let gathered_max = gathered_max.min(GATHERED_MAX);
         Self { length, sha256: None, limit_bytes: u64::MAX, gathered_max, ..self.clone() }
     }
 }
@@ -117,7 +118,8 @@ async fn store(
     // With zones, the nodes that must hold the blob may change before the last byte arrives.
     let has_zones = files.state_with_zones().is_some();
     let alive_min = |others: usize| if has_zones { 0 } else { others.saturating_sub(spare.len()) };
-    let (alive_min, alive_min_alone) = (alive_min(wanted - 1), alive_min(copies).max(1));
+    let alive_min_alone = alive_min(copies).max(1);
+    let alive_min = alive_min(wanted - 1);
     let mut outlet = LargeBodyWriter {
         files,
         request,
@@ -329,7 +331,8 @@ impl LargeBodyWriter<'_> {
         if fan_out.alive() >= if is_kept { self.alive_min } else { self.alive_min_alone } {
             return Ok(());
         }
-        let (wanted, reached) = (self.request.replicas, fan_out.alive() + usize::from(is_kept));
+        let wanted = self.request.replicas;
+        let reached = fan_out.alive() + usize::from(is_kept);
         Err(self.own.failure().map_or(UploadError::TooFewNodes { wanted, reached }, |cause| cause.clone().into()))
     }
 

@@ -169,7 +169,8 @@ impl Acceptor {
         if class == TrafficClass::Bulk {
             return bulk::serve(admitted, &self.admission, self.handler.clone(), &self.signals.stop).await;
         }
-        let (superseded, expired) = (CancellationToken::new(), CancellationToken::new());
+        let superseded = CancellationToken::new();
+        let expired = CancellationToken::new();
         let slot = ConnectionSlot { superseded: superseded.clone(), expired: expired.clone(), former_expired: None };
         self.take_slot(node_id, class, slot);
         let handler = self.handler.clone();

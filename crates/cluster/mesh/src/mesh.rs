@@ -122,7 +122,8 @@ impl Mesh {
         let listener: Arc<dyn Listener> =
             Arc::from(listener.map_err(|source| BindError::Listen { address: listen, source })?);
         let local_address = listener.local_address();
-        let (tasks, signals) = (Tasks::here(), ShutdownSignals::default());
+        let tasks = Tasks::here();
+        let signals = ShutdownSignals::default();
         let acceptor = Arc::new(Acceptor::new(admission.clone(), handler, tasks.clone(), signals.clone()));
         let seed = seed.unwrap_or_else(|| RandomState::new().build_hasher().finish());
         let peers = Peers::new(network, admission.clone(), tasks.clone(), signals.clone(), seed, loops);
@@ -137,7 +138,8 @@ impl Mesh {
     }
 
     fn accepting(&self) -> impl Future<Output = ()> + Send + use<> {
-        let (acceptor, listener) = (self.shared.acceptor.clone(), self.shared.door.lock().clone());
+        let acceptor = self.shared.acceptor.clone();
+        let listener = self.shared.door.lock().clone();
         async move {
             if let Some(listener) = listener {
                 acceptor.run(listener).await;
@@ -175,7 +177,8 @@ impl Mesh {
         timeout: Duration,
     ) -> Result<Bytes, CallError> {
         let deadline = Instant::now() + timeout;
-        let (peer, body) = (self.shared.peers.get(node)?, body.into());
+        let peer = self.shared.peers.get(node)?;
+        let body = body.into();
         let link = peer.link(class)?;
         let connected = || link.client().map_err(CallError::NotSent);
         let mut client = connected()?;

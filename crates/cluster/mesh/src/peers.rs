@@ -116,14 +116,17 @@ impl Peers {
         let traffic = |class| self.totals.of(class).clone();
         let link = |class| (class, Link::new(node, address.clone(), class, traffic(class)));
         let links = TrafficClass::REQUEST_CLASSES.map(link).into();
-        let (network, admission) = (self.network.clone(), self.admission.clone());
+        let network = self.network.clone();
+        let admission = self.admission.clone();
         let pool = Pool::new(node, address.clone(), network, admission, traffic(TrafficClass::Bulk), stop.clone());
         let peer = Arc::new(Peer { address, links, pool, stop });
         for class in TrafficClass::REQUEST_CLASSES {
-            let (peers, peer) = (self.clone(), peer.clone());
+            let peers = self.clone();
+            let peer = peer.clone();
             // The task ends when the peer is removed or the mesh stops.
             self.tasks.spawn(self.loops.keep(&format!("mesh-link-{node}"), move || {
-                let (peers, peer) = (peers.clone(), peer.clone());
+                let peers = peers.clone();
+                let peer = peer.clone();
                 async move { peers.run_link(node, &peer, class).await }
             }));
         }

@@ -167,7 +167,8 @@ mod tests {
     }
 
     async fn assert_encoding<M: PlainMessage + PartialEq + std::fmt::Debug>(message: M, body: &[u8]) {
-        let (mut sent, frame) = (Vec::new(), [&b"\xf1LP\x01\0\0\0"[..], &[body.len() as u8][..], body].concat());
+        let mut sent = Vec::new();
+        let frame = [&b"\xf1LP\x01\0\0\0"[..], &[body.len() as u8][..], body].concat();
         send(&mut sent, &message).await.unwrap();
         assert_eq!(sent, frame);
         assert_eq!(receive::<M>(&mut frame.as_slice()).await.unwrap(), message);
@@ -210,7 +211,8 @@ mod tests {
             ("four proofs", b"\xf1LP\x01\0\0\0\x06\0\x04\0\0\0\0", Duration::ZERO),
             ("a surplus byte", b"\xf1LP\x01\0\0\0\x03\0\0\0", Duration::ZERO),
         ] {
-            let (begun, mut answer) = (Instant::now(), Vec::new());
+            let begun = Instant::now();
+            let mut answer = Vec::new();
             let (mut client, rest) = served(bytes).await;
             assert!(rest.is_err(), "{what}");
             client.read_to_end(&mut answer).await.unwrap();

@@ -85,7 +85,8 @@ pub(crate) fn streams() -> (BoxedStream, BoxedStream) {
 pub(crate) async fn admitted_pair(class: TrafficClass, limits: Limits) -> [(Admission, Admitted); 2] {
     let cluster = Cluster::new();
     let [mut dialler, mut acceptor] = [1, 2].map(|node| cluster.member(node));
-    (dialler.limits, acceptor.limits) = (limits, limits);
+    dialler.limits = limits;
+    acceptor.limits = limits;
     let (near, far) = streams();
     let (near, far) = tokio::join!(dialler.dial(near, NodeId(2), class), acceptor.accept(far, |_| Ok(())));
     [(dialler, near.unwrap()), (acceptor, far.unwrap())]

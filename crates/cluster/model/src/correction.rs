@@ -18,7 +18,8 @@ pub(crate) struct Correction {
 impl Correction {
     /// `dates` are those that rows are compared by.
     pub(crate) fn new(from_ms: u64, to_ms: u64, dates: impl Iterator<Item = u64>) -> Self {
-        let (mut last_past_ms, mut first_future_ms) = (0, from_ms);
+        let mut last_past_ms = 0;
+        let mut first_future_ms = from_ms;
         for at_ms in dates {
             if at_ms <= to_ms {
                 last_past_ms = last_past_ms.max(at_ms);

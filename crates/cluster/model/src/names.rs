@@ -149,7 +149,8 @@ impl FilePath {
                 "" => return Err(PathError::EmptyComponent),
                 "." | ".." => return Err(PathError::DotComponent),
                 long if long.len() > Self::MAX_COMPONENT_LENGTH => {
-                    let (length, limit) = (long.len() as u64, Self::MAX_COMPONENT_LENGTH as u64);
+                    let length = long.len() as u64;
+                    let limit = Self::MAX_COMPONENT_LENGTH as u64;
                     return Err(PathError::ComponentTooLong { length, limit });
                 }
                 _ => {}
@@ -175,7 +176,8 @@ impl FilePath {
     /// The same name with a number before its extension: `a/b.txt` becomes `a/b (2).txt`. The result is always a valid path: a long name is
     /// truncated, and a path with no room for the number loses its last folders.
     pub fn numbered(&self, number: u64) -> Self {
-        let (name, addition) = (self.file_name(), format!(" ({number})"));
+        let name = self.file_name();
+        let addition = format!(" ({number})");
         let mut ends = self.0.match_indices('/').map(|(at, _)| at + 1);
         let folder = &self.0[..ends.rfind(|end| end + addition.len() <= Self::MAX_LENGTH).unwrap_or(0)];
         let room = Self::MAX_COMPONENT_LENGTH.min(Self::MAX_LENGTH - folder.len()) - addition.len();
@@ -413,7 +415,8 @@ mod tests {
     fn numbered_paths_are_valid_and_distinct_at_every_length() {
         let deep = format!("{}/", "d".repeat(254)).repeat(15);
         for length in 1..=253 {
-            let (letters, umlauts) = ("x".repeat(length), "ä".repeat(length / 2));
+            let letters = "x".repeat(length);
+            let umlauts = "ä".repeat(length / 2);
             let at_the_limit = format!("{deep}{}/{}/{letters}", "e".repeat(15), "f".repeat(254 - length));
             for text in [format!("a.{letters}"), format!("{umlauts}.a"), format!("a.{umlauts}"), at_the_limit] {
                 let numbered = [2, 3, u64::MAX].map(|number| FilePath::parse(&text).unwrap().numbered(number));

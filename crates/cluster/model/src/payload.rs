@@ -143,7 +143,8 @@ impl Payload {
 
 impl From<Bytes> for Payload {
     fn from(bytes: Bytes) -> Self {
-        let (length, hash) = (bytes.len() as u32, hash_of(&bytes));
+        let length = bytes.len() as u32;
+        let hash = hash_of(&bytes);
         let data = Arc::new(Data { place: RwLock::new(PayloadStorage::Memory(bytes)), length });
         Self { data, length, key: NO_KEY, hash }
     }
@@ -275,7 +276,8 @@ impl de::Visitor<'_> for Visitor {
 
 /// Returns `bytes` as a slice of `whole`, if they point into it.
 fn part_of(whole: &Bytes, bytes: &[u8]) -> Option<Bytes> {
-    let (room, part) = (whole.as_ptr_range(), bytes.as_ptr_range());
+    let room = whole.as_ptr_range();
+    let part = bytes.as_ptr_range();
     (room.start <= part.start && part.end <= room.end).then(|| whole.slice_ref(bytes))
 }
 
@@ -331,7 +333,8 @@ mod tests {
 
     #[test]
     fn a_payload_behaves_the_same_in_memory_and_in_a_file() {
-        let (payload, moved) = (Payload::new(b"{\"order\":7}"), Payload::new(b"{\"order\":7}"));
+        let payload = Payload::new(b"{\"order\":7}");
+        let moved = Payload::new(b"{\"order\":7}");
         let shelf = Shelf::holding(&payload.read().unwrap());
         let clone = moved.clone();
         moved.move_to(&(Arc::clone(&shelf) as Arc<dyn PayloadFile>), 1);
@@ -380,7 +383,8 @@ mod tests {
         let whole = Bytes::from(postcard::to_stdvec(&[Payload::new(b"first"), Payload::new(b"second")]).unwrap());
         let decode = || postcard::from_bytes::<[Payload; 2]>(&whole).unwrap();
         let lies_within = |payload: &Payload| whole.as_ptr_range().contains(&payload.read().unwrap().as_ptr());
-        let (shared, copied) = (Payload::sharing(&whole, decode), decode());
+        let shared = Payload::sharing(&whole, decode);
+        let copied = decode();
         assert_eq!(shared, copied);
         assert!(shared.iter().all(lies_within) && !copied.iter().any(lies_within));
         let other = Bytes::from_static(b"something else");

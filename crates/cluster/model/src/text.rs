@@ -28,7 +28,8 @@ pub(crate) fn in_utc(at_ms: u64) -> String {
 
 /// Whether a text matches a pattern with `*` and `?`, ignoring ASCII case.
 pub fn matches_pattern(pattern: &str, text: &str) -> bool {
-    let (mut wanted, mut rest) = (pattern.chars(), text.chars());
+    let mut wanted = pattern.chars();
+    let mut rest = text.chars();
     // Only the last star is ever extended, which bounds the work by the product of both lengths.
     let mut star: Option<(std::str::Chars<'_>, std::str::Chars<'_>)> = None;
     loop {

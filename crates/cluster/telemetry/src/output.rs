@@ -215,7 +215,8 @@ mod tests {
 
     #[test]
     fn a_stalled_reader_does_not_block_logging() {
-        let (calls, text) = (Calls::default(), "x".repeat(1 << 10));
+        let calls = Calls::default();
+        let text = "x".repeat(1 << 10);
         calls.1.store(true, Ordering::Relaxed);
         let written = log_to(&calls, |output| {
             (0..2_000).for_each(|number| tracing::info!(target: "node", "{number} {text}"));

@@ -49,13 +49,17 @@ impl Telemetry {
     }
 
     fn with_sink(sink: impl Sink, config: &ExportConfig, limits: Limits, runtime: &Handle, loops: &Loops) -> Self {
-        let (counters, stop) = (Arc::new(Counters::default()), CancellationToken::new());
+        let counters = Arc::new(Counters::default());
+        let stop = CancellationToken::new();
         let (sender, queue) = mpsc::channel(limits.queue);
         // The sink and the queue survive a panic; only the current batch is lost.
         let ends = Arc::new(Mutex::new((sink, queue)));
-        let (counted, stopped) = (Arc::clone(&counters), stop.clone());
+        let counted = Arc::clone(&counters);
+        let stopped = stop.clone();
         let export = runtime.spawn(loops.keep("traces", move || {
-            let (ends, counters, stop) = (Arc::clone(&ends), Arc::clone(&counted), stopped.clone());
+            let ends = Arc::clone(&ends);
+            let counters = Arc::clone(&counted);
+            let stop = stopped.clone();
             async move {
                 let (sink, queue) = &mut *ends.lock().await;
                 run(sink, queue, limits, counters, stop).await;

@@ -379,7 +379,8 @@ mod tests {
     #[tokio::test]
     async fn a_partner_is_admitted_only_with_the_limits_of_the_mapped_group_and_the_key() {
         const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+rvN+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti";
-        let (corp, banks) = (IntegrationName::parse("corp").unwrap(), GroupName::parse("banks").unwrap());
+        let corp = IntegrationName::parse("corp").unwrap();
+        let banks = GroupName::parse("banks").unwrap();
         let ann = AccountName::parse("ann").unwrap();
         let log = MemoryLog::new(View::default());
         log.apply(Command::Members(CreateCluster { id: 1, name: "x".to_owned(), parameters: vec![], now_ms: 1 }));
@@ -387,8 +388,10 @@ mod tests {
         let admit = async |group: Option<&str>, key: &str| {
             let partners = [PartnerMapping { members_of: "cn=p".to_owned(), group: group.map(str::to_owned) }];
             let source = Source { name: &corp, author: "directory corp".to_owned(), partners: &partners, roles: &[] };
-            let (groups, public_keys) = (vec!["cn=p".to_owned()], vec![key.to_owned()]);
-            let (id, name) = ("1".to_owned(), "ann".to_owned());
+            let groups = vec!["cn=p".to_owned()];
+            let public_keys = vec![key.to_owned()];
+            let id = "1".to_owned();
+            let name = "ann".to_owned();
             let person = Person { dn: String::new(), id, name, groups, public_keys, refusal: None };
             source.admit(&log, Side::Partners, &person).await
         };

@@ -68,7 +68,8 @@ impl Connection {
         tls: Arc<ClientConfig>,
     ) -> Result<Self, ConnectionError> {
         let unreachable = |reason: String| ConnectionError::Unreachable { server: server.to_string(), reason };
-        let (host, port) = (&server.address.host, server.address.port);
+        let host = &server.address.host;
+        let port = server.address.port;
         let stream = dialler.dial(host, port, DIAL_TIMEOUT).await.map_err(|error| unreachable(error.to_string()))?;
         let name = ServerName::try_from(host.clone()).map_err(|error| unreachable(error.to_string()))?;
         let mut stream: Box<dyn Stream> = Box::new(stream);
@@ -146,7 +147,8 @@ impl Connection {
             filter,
             attrs: attributes.iter().map(|name| (*name).to_owned()).collect(),
         };
-        let (mut entries, mut cookie) = (Vec::new(), Vec::new());
+        let mut entries = Vec::new();
+        let mut cookie = Vec::new();
         loop {
             let page = LdapControl::SimplePagedResults { size: PAGE_ENTRIES, cookie };
             let id = self.send(LdapOp::SearchRequest(request.clone()), vec![page]).await?;

@@ -248,7 +248,8 @@ impl Directory {
 
     /// Counts the groups of the cluster's own account, using the same searches as a login.
     async fn own_groups(&self, server: &Server) -> Result<usize, ConnectionError> {
-        let (mut connection, dn) = (self.enter(server).await?, &self.settings.bind_dn);
+        let mut connection = self.enter(server).await?;
+        let dn = &self.settings.bind_dn;
         let any = LdapFilter::Present("objectClass".to_owned());
         let own = match connection.search(dn, LdapSearchScope::Base, any, attributes(self.settings.kind)).await {
             // The root DN (manager) of an OpenLDAP server has no entry.
@@ -262,7 +263,8 @@ impl Directory {
     async fn problems_of_groups(&self, server: &Server) -> Result<Vec<String>, ConnectionError> {
         let partners = self.settings.partners.iter().map(|mapping| mapping.members_of.as_str());
         let roles = self.settings.roles.iter().map(|mapping| mapping.members_of.as_str());
-        let (mut connection, mut problems) = (self.enter(server).await?, Vec::new());
+        let mut connection = self.enter(server).await?;
+        let mut problems = Vec::new();
         for dn in partners.chain(roles).collect::<BTreeSet<_>>() {
             let problem = problem_of_group(&mut connection, &self.settings, dn).await?;
             problems.extend(problem.map(|problem| format!("the mapped group {dn} {problem}")));

@@ -43,7 +43,8 @@ pub(crate) fn person(settings: &SignOnSettings, claims: &Claims) -> Result<Perso
     }
     let id = text(claims, "sub").ok_or_else(|| ProviderError::Answer("it has no sub claim".to_owned()))?;
     let name = text(claims, name_claim(settings)).ok_or_else(|| {
-        let (wanted, present) = (name_claim(settings), claim_names(claims));
+        let wanted = name_claim(settings);
+        let present = claim_names(claims);
         ProviderError::Answer(format!("it has no {wanted} claim: set the name claim to one of {present}"))
     })?;
     Ok(Person {

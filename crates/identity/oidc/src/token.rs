@@ -99,12 +99,14 @@ impl Key {
 
     /// The library's own JWK type would reject the whole set if one key had padding or an unknown field value.
     fn for_library(&self) -> Option<DecodingKey> {
-        let (x, y) = (self.x.trim_end_matches('='), self.y.trim_end_matches('='));
+        let x = self.x.trim_end_matches('=');
+        let y = self.y.trim_end_matches('=');
         match self.kty.as_str() {
             "EC" => DecodingKey::from_ec_components(x, y).ok(),
             "OKP" if decode(x).ok()?.len() == 32 => DecodingKey::from_ed_components(x).ok(),
             "RSA" => {
-                let (modulus, exponent) = (decode(&self.n).ok()?, decode(&self.e).ok()?);
+                let modulus = decode(&self.n).ok()?;
+                let exponent = decode(&self.e).ok()?;
                 let bytes = modulus.iter().skip_while(|byte| **byte == 0).count();
                 (bytes >= RSA_MODULUS_BYTES_MIN).then(|| DecodingKey::from_rsa_raw_components(&modulus, &exponent))
             }
@@ -174,7 +176,8 @@ mod tests {
 
         fn keys(&self) -> Keys {
             let point = self.0.public_key().as_ref();
-            let (x, y) = (encode(&point[1..33]), encode(&point[33..]));
+            let x = encode(&point[1..33]);
+            let y = encode(&point[33..]);
             serde_json::from_value(json!({"keys": [{"kty": "EC", "crv": "P-256", "kid": "1", "x": x, "y": y}]}))
                 .unwrap()
         }
@@ -188,8 +191,10 @@ mod tests {
 
     #[test]
     fn only_tokens_signed_by_the_provider_are_accepted() {
-        let (signer, other) = (Signer::new(), Signer::new());
-        let (header, claims) = (json!({"alg": "ES256", "kid": "1"}), json!({"sub": "ann"}));
+        let signer = Signer::new();
+        let other = Signer::new();
+        let header = json!({"alg": "ES256", "kid": "1"});
+        let claims = json!({"sub": "ann"});
         let token = signer.sign(&header, &claims);
         assert_eq!(text(&signer.keys().open(&token).unwrap(), "sub"), Some("ann"));
         assert_eq!(other.keys().open(&token), Err(TokenError::Signature));

@@ -55,7 +55,8 @@ pub(crate) fn exchanges_of(records: Records<'_>, row: &Transfer, reader: &Reader
         return Default::default();
     }
     let (recorded, coverage) = records.history.as2(records.state, row);
-    let (mut arrival, mut dispatches) = (None, BTreeMap::new());
+    let mut arrival = None;
+    let mut dispatches = BTreeMap::new();
     for record in &recorded {
         match &record.detail {
             As2Detail::Arrival(one) => arrival = Some(one),

@@ -20,7 +20,8 @@ pub(crate) fn signed_data(
     key_identifier: &[u8],
     signature: &[u8],
 ) -> Vec<u8> {
-    let (signer, signature) = (element(primitive_context(0), &[key_identifier]), element(OCTET_STRING, &[signature]));
+    let signer = element(primitive_context(0), &[key_identifier]);
+    let signature = element(OCTET_STRING, &[signature]);
     let signer = element(SEQUENCE, &[VERSION_3, &signer, SHA_256, ECDSA_WITH_SHA_256, &signature]);
     let enclosed = element(context(0), &[&element(OCTET_STRING, &[content])]);
     let fields = [

@@ -92,15 +92,18 @@ pub struct ListedReceipt {
 impl Listing {
     /// Uploaded and fetched files.
     pub fn of_transfers(records: Records<'_>, reader: &Reader, query: &ListingQuery) -> Self {
-        let (state, part) = (records.state, folded(query.contains.trim()));
+        let state = records.state;
+        let part = folded(query.contains.trim());
         let hint = match query.state {
             ListedState::Any => Hint::Any,
             ListedState::Failed => Hint::Failed,
             ListedState::Undelivered => Hint::Marked,
             ListedState::Held => Hint::Standing(TransferState::Held),
         };
-        let (search, kind_of) = (search(records, reader, query, hint), transfers::undelivered_kinds(state));
-        let (mut page, mut known) = (Self::default(), None);
+        let search = search(records, reader, query, hint);
+        let kind_of = transfers::undelivered_kinds(state);
+        let mut page = Self::default();
+        let mut known = None;
         let coverage = records.history.transfers(state, &search, |row| {
             let has_name = || {
                 has(reader.path_of(state, row), &part)
@@ -129,14 +132,16 @@ impl Listing {
 
     /// Downloads, failed uploads and received files.
     pub fn of_activity(records: Records<'_>, reader: &Reader, query: &ListingQuery) -> Self {
-        let (state, part) = (records.state, folded(query.contains.trim()));
+        let state = records.state;
+        let part = folded(query.contains.trim());
         let kinds = [ActivityKind::Download, ActivityKind::Upload, ActivityKind::Receive].map(Hint::Kind);
         let hint = match query.state {
             ListedState::Any => Hint::OneOf(kinds.into()),
             ListedState::Undelivered | ListedState::Held => return Self::default(),
             ListedState::Failed => Hint::Failed,
         };
-        let (search, mut page) = (search(records, reader, query, hint), Self::default());
+        let search = search(records, reader, query, hint);
+        let mut page = Self::default();
         let coverage = records.history.activity(state, &search, |id, row| {
             let has_state = query.state == ListedState::Any || row.failure.is_some();
             if !(has_state && reader.sees_activity(state, row) && has(&row.path, &part)) {

@@ -59,7 +59,8 @@ impl Records<'_> {
             hint: Hint::OneOf(by_name.chain([Hint::Blob(row.blob), Hint::Source(row.id)]).collect()),
             ..Query::default()
         };
-        let (mut downloads, mut has_more) = (Vec::new(), false);
+        let mut downloads = Vec::new();
+        let mut has_more = false;
         let mut packed = BTreeMap::new();
         let mut visit = |_: u64, done: &Activity| {
             // Rows from before release 0.9 name only the contents, and only if they were downloaded completely.

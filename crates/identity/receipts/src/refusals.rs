@@ -38,7 +38,8 @@ fn recent(
 
 /// Refused and interrupted uploads, newest first.
 pub fn refused_uploads(records: Records<'_>, login: &AccountName, since_ms: u64) -> Vec<Activity> {
-    let (state, reader) = (records.state, Reader::Partner(login.clone()));
+    let state = records.state;
+    let reader = Reader::Partner(login.clone());
     let mut rows = recent(records, state.partners.account_of(login), ActivityKind::Upload, true, since_ms);
     rows.retain(|row| row.protocol != Protocol::Link && reader.sees_activity(state, row));
     rows

@@ -45,8 +45,10 @@ pub enum FileStatus {
 
 impl FileStatus {
     pub(crate) fn of(state: &State, row: &Transfer, reader: &Reader) -> Self {
-        let ((outcome, reason), row) = (outcome(state, row, reader), whole(state, row));
-        let (undelivered, is_stored) = (state.undelivered(row), state.has_live_contents(row.blob));
+        let (outcome, reason) = outcome(state, row, reader);
+        let row = whole(state, row);
+        let undelivered = state.undelivered(row);
+        let is_stored = state.has_live_contents(row.blob);
         let no_route = undelivered.as_ref().filter(|why| why.kind == UndeliveredKind::NoRoute);
         let no_route = no_route.filter(|why| reason.as_ref() == Some(&why.reason)).map(|why| {
             let mut beginnings = ["the route takes only ", "the routes take only "].into_iter();
@@ -181,9 +183,12 @@ impl SentFile {
         most: usize,
         is_wanted: impl Fn(&Self) -> bool,
     ) -> (Vec<Self>, bool) {
-        let (reader, mut files, mut read) = (Reader::Partner(login.clone()), Vec::new(), 0);
+        let reader = Reader::Partner(login.clone());
+        let mut files = Vec::new();
+        let mut read = 0;
         let hint = if folder.is_empty() { Hint::Any } else { Hint::Name(folder.to_owned()) };
-        let (state, own) = (records.state, records.query_of(&reader));
+        let state = records.state;
+        let own = records.query_of(&reader);
         let logged = own.owner.iter().flat_map(|account| state.transfers.of_account(account, TransferId(u64::MAX)));
         let oldest_ms = logged.take(Self::READ_MAX).last().map_or(u64::MAX, |row| row.stored_ms);
         let since_ms = own.since_ms.max(Some(oldest_ms.min(state.clock_ms().saturating_sub(Self::RECENT_MS))));

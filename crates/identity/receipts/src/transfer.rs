@@ -110,7 +110,8 @@ pub(crate) fn is_partly_delivered(state: &State, row: &Transfer) -> bool {
 pub(crate) fn outcome(state: &State, row: &Transfer, reader: &Reader) -> (Outcome, Option<String>) {
     let shown = reader.view(state).transfer(whole(state, row));
     let row = &*shown;
-    let (standing, undelivered) = (row.standing(), state.undelivered(row));
+    let standing = row.standing();
+    let undelivered = state.undelivered(row);
     let failure = standing.failure.filter(|_| reader.is_staff()).map(str::to_owned);
     let is_being_sent = |name: &KnownName| match &name.place {
         NameScope::Site { delivery, sent_ms: None, .. } => state

@@ -64,7 +64,8 @@ impl Provisioner<'_> {
         let Some(row @ Provisioned { user: Some(user), .. }) = state.integrations.provisioning().get(id) else {
             return (Vec::new(), None);
         };
-        let (source, person) = (&self.source, person_of(state, id, row, user));
+        let source = &self.source;
+        let person = person_of(state, id, row, user);
         // The user has turned out to have an earlier account, so the one that SCIM has created is surplus.
         if user.person != own_person(id) {
             let surplus =
@@ -81,7 +82,8 @@ impl Provisioner<'_> {
             let managed = || with_user(id, row, Some(ProvisionedUser { has_managed_groups: true, ..user.clone() }));
             return (Vec::from_iter(source.maps(&person).then(managed)), None);
         }
-        let (administrator, partner) = (source.administrator(state, &person), source.partner(state, &person));
+        let administrator = source.administrator(state, &person);
+        let partner = source.partner(state, &person);
         let is_obstacle = |refusal: &&Refusal| !matches!(refusal, Refusal::ShutOut(_) | Refusal::NoGroup);
         let obstacle =
             [&administrator, &partner].into_iter().find_map(|side| side.as_ref().err().filter(is_obstacle)).cloned();
@@ -163,8 +165,8 @@ impl Provisioner<'_> {
         let mut groups = state.integrations.provisioning().find(self.source.name, ProvisionedKey::Groups);
         let knows_all_members = groups.next().is_some() && self.missing_groups(state).is_empty();
         let describe = |id| {
-            let (row, (commands, obstacle)) =
-                (state.integrations.provisioning().get(id)?, self.next_commands(state, id));
+            let row = state.integrations.provisioning().get(id)?;
+            let (commands, obstacle) = self.next_commands(state, id);
             let is_waiting = commands.iter().any(|command| matches!(command, Command::Attributed { .. }));
             let is_outside = knows_all_members && self.has_access_by_login(state, row.user.as_ref()?);
             let reason = obstacle.map(|one| one.to_string());

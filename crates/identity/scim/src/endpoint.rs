@@ -106,7 +106,9 @@ impl Provisioner<'_> {
     ///
     /// No tree of a body or a group is kept across an `await`, so requests that share one thread hold only one at a time.
     pub async fn answer(&self, log: &dyn ReplicatedLog, request: &ScimRequest<'_>) -> Result<ScimAnswer, ScimError> {
-        let (state, base, path) = (log.view().state, request.base, request.path.trim_matches('/'));
+        let state = log.view().state;
+        let base = request.base;
+        let path = request.path.trim_matches('/');
         let (collection, id) = path.split_once('/').map_or((path, None), |(collection, id)| (collection, Some(id)));
         let options = Value::Object(serde_urlencoded::from_str(request.query).map_err(ScimError::value)?);
         let kind =

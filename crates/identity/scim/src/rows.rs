@@ -63,8 +63,8 @@ fn stamped(state: &State, mut attributes: Value) -> String {
 
 /// Replaces the part of a row that the provider does not see. `None` removes the row.
 pub(crate) fn with_user(id: u64, row: &Provisioned, user: Option<ProvisionedUser>) -> Command {
-    let (expected_version, row) =
-        (row.version, user.map(|user| Box::new(Provisioned { user: Some(user), ..row.clone() })));
+    let expected_version = row.version;
+    let row = user.map(|user| Box::new(Provisioned { user: Some(user), ..row.clone() }));
     Provision { id, row, expected_version, added_members: Vec::new(), removed_members: Vec::new() }.into()
 }
 
@@ -155,8 +155,9 @@ impl Provisioner<'_> {
         mut document: Value,
         members: &MemberChanges<'_>,
     ) -> Result<RowChange, ScimError> {
-        let (tables, provider, attribute) =
-            (state.integrations.provisioning(), self.source.name, kind.name_attribute());
+        let tables = state.integrations.provisioning();
+        let provider = self.source.name;
+        let attribute = kind.name_attribute();
         let groups = self.sent_groups(tables, document.as_object_mut().and_then(|fields| fields.remove("members")))?;
         let name = document[attribute].as_str().filter(|name| local_name(name).is_some());
         let name =
@@ -167,7 +168,8 @@ impl Provisioner<'_> {
             let mut same = tables.find(provider, ProvisionedKey::ExternalId(external_id.clone()?));
             same.find(|(_, row)| kind == ResourceKind::User && kind_of(row).is_none()).map(|(id, _)| id)
         };
-        let (is_new, id) = (id.is_none(), id.or_else(returned).unwrap_or_else(rand::random));
+        let is_new = id.is_none();
+        let id = id.or_else(returned).unwrap_or_else(rand::random);
         let former = tables.get(id);
         let mut row = Provisioned {
             provider: provider.clone(),
@@ -205,7 +207,8 @@ impl Provisioner<'_> {
             ResourceKind::Group if is_renamed => tables.members_of(id).chain(added_members.iter().copied()).collect(),
             ResourceKind::Group => [removed_members.as_slice(), &added_members].concat(),
         };
-        let (row, expected_version) = (Some(Box::new(row)), former.map_or(0, |row| row.version));
+        let row = Some(Box::new(row));
+        let expected_version = former.map_or(0, |row| row.version);
         Ok(RowChange {
             id,
             command: Provision { id, row, expected_version, added_members, removed_members }.into(),

@@ -28,7 +28,8 @@ pub(crate) fn search(
     base: &str,
     options: &Value,
 ) -> Result<String, ScimError> {
-    let (start, count) = (number(options, "startIndex", 1)?.max(1), number(options, "count", PAGE_MAX)?.min(PAGE_MAX));
+    let start = number(options, "startIndex", 1)?.max(1);
+    let count = number(options, "count", PAGE_MAX)?.min(PAGE_MAX);
     let mut found = Vec::new();
     for &kind in kinds {
         let filter = match field(options, "filter") {

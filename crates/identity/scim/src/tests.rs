@@ -33,7 +33,8 @@ impl Company {
                 now_ms: 1,
             }));
         }
-        let (partners, roles) = (vec!["Partners".parse().unwrap()], vec!["operator => 7f-ops".parse().unwrap()]);
+        let partners = vec!["Partners".parse().unwrap()];
+        let roles = vec!["operator => 7f-ops".parse().unwrap()];
         Self {
             log,
             name: "corp".parse().unwrap(),
@@ -46,7 +47,8 @@ impl Company {
     }
 
     async fn call(&self, method: &str, target: &str, body: Value) -> (u16, Value) {
-        let ((path, query), body) = (target.split_once('?').unwrap_or((target, "")), body.to_string());
+        let (path, query) = target.split_once('?').unwrap_or((target, ""));
+        let body = body.to_string();
         let request =
             ScimRequest { method, base: "", path, query, body: body.as_bytes(), group_turn: &Default::default() };
         let answer = self.provider().answer(&self.log, &request).await.unwrap_or_else(ScimAnswer::from);
@@ -83,7 +85,9 @@ impl Company {
 
     /// Returns the account's name, or the refusal.
     async fn log_in(&self, subject: &str, name: &str, has_scim: bool) -> String {
-        let (id, name, groups) = (subject.to_owned(), name.to_owned(), vec!["partners".to_owned()]);
+        let id = subject.to_owned();
+        let name = name.to_owned();
+        let groups = vec!["partners".to_owned()];
         let person = Person { dn: String::new(), id, name, groups, public_keys: Vec::new(), refusal: None };
         let admitted = self.provider().sign_on(&self.log, Side::Partners, &person, None, has_scim).await;
         admitted.map_or_else(|error| error.to_string(), |name| name.to_string())
@@ -97,7 +101,8 @@ fn member(path: &str) -> Value {
 #[tokio::test]
 async fn every_form_of_a_removal_removes_only_the_named_person() {
     let company = Company::new();
-    let (ann, bob) = (company.user("ann").await, company.user("bob").await);
+    let ann = company.user("ann").await;
+    let bob = company.user("bob").await;
     let group = company.create("Groups", json!({"displayName": "Partners", "externalId": "7f-ops"})).await;
     for (path, operation) in [
         (&ann, json!({"op": "Replace", "path": "active", "value": "False"})),
@@ -148,7 +153,8 @@ async fn a_provider_reaches_only_its_own_users_and_follows_its_mappings() {
         PutAccount { password: Some(Password::Hash("x".to_owned())), ..PutAccount::new("acme".parse().unwrap(), 1) };
     company.log.apply(Command::Partners(PutAccount(local)));
     assert_eq!(company.call("POST", "Users", json!({"userName": "ACME"})).await.0, 409);
-    let (ann, eve) = (company.user("ann").await, company.user("eve").await);
+    let ann = company.user("ann").await;
+    let eve = company.user("eve").await;
     company.patch(&eve, json!([{"op": "replace", "path": "userName", "value": "acme"}])).await;
     company.create("Groups", json!({"displayName": "Partners", "members": [member(&ann), member(&eve)]})).await;
     assert!(company.provider().unaligned(&company.log.state()).concat().contains("acme is in use"));
@@ -169,7 +175,8 @@ async fn a_provider_reaches_only_its_own_users_and_follows_its_mappings() {
 #[tokio::test]
 async fn attributes_are_read_back_and_bad_requests_change_nothing() {
     let company = Company::new();
-    let (ann, _) = (company.user("ann").await, company.user("bob").await);
+    let ann = company.user("ann").await;
+    let _ = company.user("bob").await;
     company.patch(&ann, json!([{"op": "add", "path": "profileUrl", "value": "https://b.org/a"}])).await;
     let mail = json!({"op": "Replace", "path": "emails[type eq \"work\"].value", "value": "a@b.org"});
     let user = company
@@ -212,7 +219,8 @@ async fn a_leaver_loses_an_earlier_account() {
     for name in ["ann", "bob"] {
         company.log_in(&format!("s-{name}"), name, false).await;
     }
-    let (ann, bob) = (company.user("a.lee").await, company.user("b.ray").await);
+    let ann = company.user("a.lee").await;
+    let bob = company.user("b.ray").await;
     let group =
         company.create("Groups", json!({"displayName": "Partners", "members": [member(&ann), member(&bob)]})).await;
     assert_eq!(company.provider().missing_groups(&company.log.state()), ["7f-ops"]);
@@ -293,7 +301,8 @@ async fn no_password_takes_a_user_away_from_its_provider() {
     let company = Company::new();
     let members = [member(&company.user("ann").await)];
     company.create("Groups", json!({"displayName": "Partners", "externalId": "7f-ops", "members": members})).await;
-    let (name, password) = ("ann".parse::<AccountName>().unwrap(), Some(Password::Hash("x".to_owned())));
+    let name = "ann".parse::<AccountName>().unwrap();
+    let password = Some(Password::Hash("x".to_owned()));
     for command in [
         Command::Partners(PutAccount(PutAccount { password: password.clone(), ..PutAccount::new(name.clone(), 1) })),
         Command::from(PutAdministrator {

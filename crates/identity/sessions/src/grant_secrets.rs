@@ -37,7 +37,8 @@ pub fn draw_mailed_code() -> Result<String, CredentialError> {
 
 /// The hash is keyed, or a reader of the log could try all codes. Spaces in the code are ignored.
 pub fn mailed_code_hash(secrets: &SecretSet, grant: GrantId, code: &str) -> Sha256 {
-    let (key, code) = (secrets.current().derive(Purpose::Cookies), code.split_whitespace().collect::<String>());
+    let key = secrets.current().derive(Purpose::Cookies);
+    let code = code.split_whitespace().collect::<String>();
     Sha256(key.mac(&[b"flotilla v1 mailed code".as_slice(), &grant.0.to_be_bytes(), code.as_bytes()]))
 }
 
@@ -50,7 +51,8 @@ mod tests {
     #[test]
     fn rule_3_a_secret_has_160_bits_and_stands_behind_the_hash_sign() {
         let [secret, other] = [(); 2].map(|()| draw_link_secret().unwrap());
-        let (link, hash) = (guest_link("https://files.example", &secret), link_secret_hash(&secret));
+        let link = guest_link("https://files.example", &secret);
+        let hash = link_secret_hash(&secret);
         assert_eq!(link.split_once('#'), Some(("https://files.example/guest/", secret.as_str())));
         assert!(secret.len() == 40 && hash.is_some() && hash != link_secret_hash(&other));
         for copied in [format!("<{link}>.\r\n"), format!("{}\n {}", &link[..40], &link[40..]), link.to_uppercase()] {

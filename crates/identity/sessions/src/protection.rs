@@ -36,7 +36,8 @@ mod tests {
     #[test]
     fn only_read_only_requests_are_allowed_without_the_csrf_token() {
         let cookie = SessionCookie { id: LoginSessionId(7), csrf: [3; 16], given_ms: 99 };
-        let (token, strange) = (cookie.csrf_text(), SessionCookie { csrf: [4; 16], ..cookie }.csrf_text());
+        let token = cookie.csrf_text();
+        let strange = SessionCookie { csrf: [4; 16], ..cookie }.csrf_text();
         for method in ["POST", "PUT", "PATCH", "DELETE", "PROPFIND", "get"] {
             assert!(cookie.permits(method, token.as_bytes()), "{method}");
             for wrong in ["", &token[1..], &strange] {

@@ -93,7 +93,8 @@ pub fn endpoints(state: &State, nodes: &NodeAddresses) -> Vec<Endpoint> {
         }
         for mut endpoint in listening.iter().filter(|one| one.protocol == protocol).cloned() {
             if let Some(public) = &public {
-                (endpoint.host, endpoint.is_guessed) = (public.host.clone(), false);
+                endpoint.host = public.host.clone();
+                endpoint.is_guessed = false;
             }
             if !found.contains(&endpoint) {
                 found.push(endpoint);

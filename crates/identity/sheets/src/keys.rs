@@ -53,7 +53,8 @@ pub fn our_keys_in(state: &State, account: &AccountName, folder: &str) -> Vec<Ou
     routes.retain(|route| route.selector().is_none_or(|selector| overlaps(&selector.folder)));
     let references = routes.iter().flat_map(|route| route.steps.iter()).flat_map(Step::references);
     for reference in references.filter(|one| one.kind == Some(Integration::PGP_KEY)) {
-        let (decrypts, signs) = (reference.field == "keys", matches!(reference.field, "key" | "sign_with"));
+        let decrypts = reference.field == "keys";
+        let signs = matches!(reference.field, "key" | "sign_with");
         let Some(name) = key_name(state, account, &reference).filter(|_| decrypts || signs) else { continue };
         if let Some(key) = found.iter_mut().find(|key| key.name == name.as_str()) {
             key.is_for_encryption |= decrypts;
@@ -62,7 +63,8 @@ pub fn our_keys_in(state: &State, account: &AccountName, folder: &str) -> Vec<Ou
             && let Ok(settings) = serde_json::from_str::<Value>(&row.settings)
             && let Some(armoured) = settings[Integration::PGP_KEY]["public_key"].as_str()
         {
-            let (name, armoured) = (name.to_string(), armoured.to_owned());
+            let name = name.to_string();
+            let armoured = armoured.to_owned();
             found.push(OurKey { name, is_for_encryption: decrypts, is_for_signatures: signs, armoured });
         }
     }

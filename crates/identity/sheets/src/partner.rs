@@ -92,7 +92,8 @@ fn deadline_line(
         ExpectationKind::Fetch => ("collect", Right::Read),
         ExpectationKind::Deliver => return None,
     };
-    let (files, rule) = (&row.files, &row.rule);
+    let files = &row.files;
+    let rule = &row.rule;
     let is_below = |folder: &PartnerFolder| {
         files.folder.is_empty() || folder.path.strip_prefix(&files.folder).is_some_and(|rest| rest.starts_with('/'))
     };
@@ -130,7 +131,8 @@ pub fn partner_sheet(
         return Some(sheet);
     }
 
-    let (all, mut offered) = (endpoints(state, nodes), Vec::new());
+    let all = endpoints(state, nodes);
+    let mut offered = Vec::new();
     for protocol in [Protocol::Https, Protocol::Sftp, Protocol::Ftps, Protocol::Ftp] {
         if !logins.iter().any(|one| one.protocols().contains(&protocol)) {
             continue;

@@ -128,7 +128,8 @@ fn split_options(text: &str) -> Option<(Options<'_>, &str)> {
     if is_key {
         return Some((Vec::new(), text));
     }
-    let (mut is_quoted, mut end) = (false, text.len());
+    let mut is_quoted = false;
+    let mut end = text.len();
     let mut marks = vec![0];
     let mut before = ' ';
     for (at, character) in text.char_indices() {

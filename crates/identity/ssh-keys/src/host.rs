@@ -110,7 +110,8 @@ mod tests {
     #[test]
     fn keys_can_be_unsealed_only_with_their_secret() {
         let secrets = || SecretSet::new(ClusterSecret::generate().unwrap());
-        let (own, other) = (secrets(), secrets());
+        let own = secrets();
+        let other = secrets();
         let keys = begin_host_keys(&own, 7).unwrap();
         assert_eq!(
             keys.iter().map(|key| key.algorithm.as_str()).collect::<Vec<_>>(),

@@ -70,7 +70,9 @@ pub fn parse_public_key(text: &str) -> Result<PublicKeyText, PublicKeyError> {
 }
 
 fn from_rfc_4716(text: &str) -> Result<PublicKeyText, PublicKeyError> {
-    let (mut comment, mut body, mut is_header) = (String::new(), String::new(), false);
+    let mut comment = String::new();
+    let mut body = String::new();
+    let mut is_header = false;
     for line in text.lines().map(str::trim).skip(1).take_while(|line| *line != RFC_4716_END) {
         let continues = line.ends_with('\\');
         if is_header || line.contains(": ") {

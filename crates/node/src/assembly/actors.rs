@@ -54,7 +54,8 @@ pub(super) fn start_actors(
     links: &Arc<Links>,
     watch: &Watch,
 ) -> Result<Actors> {
-    let (node, session) = (ground.identity.node, ground.session);
+    let node = ground.identity.node;
+    let session = ground.session;
     let log = || Arc::clone(&core.log);
     let raft = Arc::new(RaftLevers { node, consensus: core.consensus.clone(), runtime: supervisor.runtime().clone() });
     let raft = || raft.clone();

@@ -144,8 +144,9 @@ impl Core {
         let _ = handler.consensus.set(consensus.clone());
         let log = Arc::new(consensus.clone());
         let http = Arc::new(HttpClients::new(ground.receivers.clone()));
-        let (secrets, trust, sites_dir) =
-            (ground.secrets.clone(), ground.receivers.clone(), ground.config.node.sites_dir.clone());
+        let secrets = ground.secrets.clone();
+        let trust = ground.receivers.clone();
+        let sites_dir = ground.config.node.sites_dir.clone();
         let services = Arc::new(flotilla_integrations::Services::new(
             ground.identity.node,
             log.clone(),

@@ -106,7 +106,8 @@ impl Node {
         let log = Arc::clone(&core.log);
         telemetry.ask_before_export(move || recovery::check_contact(&log.view().state));
         let parts = Parts::new(ground, core, dialler, &telemetry, process_log, started, &loops)?;
-        let (ground, consensus) = (&parts.ground, &parts.core.consensus);
+        let ground = &parts.ground;
+        let consensus = &parts.core.consensus;
         let mut background = parts.start_loops();
 
         // Operators can connect before the log is current, so start with the aliases in this node's own state.
@@ -126,7 +127,8 @@ impl Node {
         background.push(tokio::spawn(loops.keep("dead-letters", move || dead_letters::report(of_loop.clone(), id))));
         wait_certificate(parts.actors.certificates.status()).await;
 
-        let (rescues, of_loop) = (parts.rescues.clone(), Arc::clone(&partners));
+        let rescues = parts.rescues.clone();
+        let of_loop = Arc::clone(&partners);
         background.push(tokio::spawn(loops.keep("rescues", move || rescues.clone().run(Arc::clone(&of_loop)))));
         parts.start_partner_ports(partners).await?;
         let http_answers =
@@ -182,7 +184,9 @@ pub(crate) struct Diverged(pub(crate) String);
 
 /// Creates the cluster if this is its first node, and waits until the log records this process.
 async fn take_part(parts: &Parts) -> Result<()> {
-    let (ground, consensus, id) = (&parts.ground, &parts.core.consensus, parts.facts.node);
+    let ground = &parts.ground;
+    let consensus = &parts.core.consensus;
+    let id = parts.facts.node;
     let address =
         PeerAddress { name: ground.config.node.name.clone(), address: ground.config.cluster.advertise.to_string() };
     let taking_part = async {
@@ -273,7 +277,8 @@ mod tests {
     #[tokio::test]
     async fn a_node_whose_log_fails_during_start_up_does_not_hang() {
         let cluster = Cluster::of(1).await;
-        let (consensus, supervisor) = (&cluster.nodes[0], Supervisor::new(Handle::current()));
+        let consensus = &cluster.nodes[0];
+        let supervisor = Supervisor::new(Handle::current());
         cluster.disks[0].set_faults(DiskFaults { fail_syncs: true, ..DiskFaults::default() });
         for is_new in [true, false] {
             let waiting = async {

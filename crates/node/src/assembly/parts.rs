@@ -76,7 +76,9 @@ pub(super) struct Logins {
 
 impl Logins {
     fn new(ground: &Ground, core: &Core, dialler: &Dialler) -> Result<Self> {
-        let (log, secrets, trust) = (&core.log, &ground.secrets, &ground.receivers);
+        let log = &core.log;
+        let secrets = &ground.secrets;
+        let trust = &ground.receivers;
         let directories = Directories::new(Arc::clone(log), secrets.clone(), trust.clone(), dialler.clone());
         Ok(Self {
             passwords: Passwords::new(Limits::default())?,
@@ -103,7 +105,8 @@ impl Parts {
         let passes = crate::passes::Passes::open(ground.dir.clone());
         let supervisor = Supervisor::new(Handle::current());
         let health = Health::new(node, core.consensus.clone());
-        let (cluster_id, tracer) = (ground.cluster_id, telemetry.tracer());
+        let cluster_id = ground.cluster_id;
+        let tracer = telemetry.tracer();
         let watch = Watch { cluster_id, tracer, metrics: Default::default(), log_output: process_log.output };
         let links = Arc::new(Links { mesh: core.mesh.clone(), runtime: Handle::current() });
         let actors = start_actors(&ground, &core, &supervisor, &files, &health, &links, &watch)?;
@@ -151,15 +154,18 @@ impl Parts {
             ticker: actors.ticker.status().clone(),
         });
         let removal = Arc::new(Removal::new(node, core.consensus.clone(), core.mesh.clone()));
-        let (history, recent_lines) = (History::open(ground.dir.clone()), process_log.recent_lines);
+        let history = History::open(ground.dir.clone());
+        let recent_lines = process_log.recent_lines;
         Ok(Self { actors, facts, removal, rescues, logins, files, edges, history, recent_lines, dialler, core, ground })
     }
 
     /// Starts the supervised loops that can run before the node is a member.
     pub(super) fn start_loops(&self) -> Vec<JoinHandle<()>> {
         let Self { core, facts, files, .. } = self;
-        let (node, loops) = (facts.node, &facts.loops);
-        let (counters, peers) = (Arc::clone(&facts.replication), Arc::new(Replicas(core.mesh.clone())));
+        let node = facts.node;
+        let loops = &facts.loops;
+        let counters = Arc::clone(&facts.replication);
+        let peers = Arc::new(Replicas(core.mesh.clone()));
         let replication = Arc::new(Replication::new(
             node,
             files.clone(),
@@ -180,9 +186,13 @@ impl Parts {
         };
         let mut tasks = background.start(loops);
         tasks.extend(facts.reserve.start(loops));
-        let (consensus, log, services) = (core.consensus.clone(), Arc::clone(&core.log), Arc::clone(&core.services));
-        let (conversion_failure, secrets) = (facts.conversion_failure.clone(), self.ground.secrets.clone());
-        let (files, schedule_metrics) = (files.clone(), facts.measured.schedules.clone());
+        let consensus = core.consensus.clone();
+        let log = Arc::clone(&core.log);
+        let services = Arc::clone(&core.services);
+        let conversion_failure = facts.conversion_failure.clone();
+        let secrets = self.ground.secrets.clone();
+        let files = files.clone();
+        let schedule_metrics = facts.measured.schedules.clone();
         let automation = Automation {
             dir: self.ground.dir.clone(),
             running_copies: facts.replication.fetching.clone(),
@@ -199,12 +209,14 @@ impl Parts {
         };
         tasks.extend(automation.start(loops));
         tasks.push(super::administration::start_alerts(self));
-        let (services, session) = (Arc::clone(&core.services), self.ground.session);
+        let services = Arc::clone(&core.services);
+        let session = self.ground.session;
         tasks.push(tokio::spawn(loops.keep("site-connections", move || {
             let services = Arc::clone(&services);
             async move { services.keep_site_connections(session).await }
         })));
-        let (asked, providers) = (Arc::clone(&self.logins.directories), Arc::clone(&self.logins.sign_ons));
+        let asked = Arc::clone(&self.logins.directories);
+        let providers = Arc::clone(&self.logins.sign_ons);
         let consensus = core.consensus.clone();
         tasks.push(tokio::spawn(loops.keep("directories", move || {
             directories::keep(Arc::clone(&asked), Arc::clone(&providers), consensus.clone(), node)
@@ -213,7 +225,8 @@ impl Parts {
         tasks.push(tokio::spawn(loops.keep("old-site", move || Arc::clone(&succession).send_notices())));
         let edges = Arc::clone(&self.edges);
         tasks.push(tokio::spawn(loops.keep("edges", move || Arc::clone(&edges).keep())));
-        let (consensus, mesh) = (core.consensus.clone(), core.mesh.clone());
+        let consensus = core.consensus.clone();
+        let mesh = core.mesh.clone();
         tasks.push(tokio::spawn(loops.keep("upgrade", move || upgrade::follow(consensus.clone(), mesh.clone()))));
         tasks
     }
@@ -277,7 +290,8 @@ impl Parts {
             return Ok(());
         }
         let port_of = |protocol| facts.partner_ports.address(protocol).map(|address| address.port());
-        let (sftp_port, ftps_port) = (port_of(flotilla_model::Protocol::Sftp), port_of(flotilla_model::Protocol::Ftps));
+        let sftp_port = port_of(flotilla_model::Protocol::Sftp);
+        let ftps_port = port_of(flotilla_model::Protocol::Ftps);
         let parts = PortParts {
             history: facts.records.clone(),
             node_addresses: flotilla_sheets::NodeAddresses { sftp_port, ftps_port },
@@ -299,7 +313,8 @@ fn open_files(ground: &Ground, core: &Core, loops: &Loops) -> Result<(BlobStore,
     let node = ground.identity.node;
     let store_config = BlobStoreConfig { loops: loops.clone(), ..BlobStoreConfig::new(ground.dir.blobs()) };
     let store = BlobStore::open(store_config, Handle::current())?;
-    let (consensus, log) = (core.consensus.clone(), Arc::clone(&core.log));
+    let consensus = core.consensus.clone();
+    let log = Arc::clone(&core.log);
     let config = FilesConfig {
         keyring: Keyring::new(ground.secrets.clone(), move || Arc::clone(&consensus.view().state)),
         background_bytes_per_second: repair_rate(core.consensus.clone(), node),
@@ -356,8 +371,10 @@ fn edges(
     let ftps_implicit = ftps.and(ground.config.ftps.implicit_listen);
     let own_ports =
         OwnPorts { https: ports.address(Protocol::Https), sftp: ports.address(Protocol::Sftp), ftps, ftps_implicit };
-    let (node, name) = (ground.identity.node, ground.config.node.name.clone());
-    let (stands_by, consensus) = (standby(&core.consensus), core.consensus.clone());
+    let node = ground.identity.node;
+    let name = ground.config.node.name.clone();
+    let stands_by = standby(&core.consensus);
+    let consensus = core.consensus.clone();
     let failover = actors.failover.status().clone();
     let certificates = actors.certificates.status().clone();
     let credentials = ground.ports.clone();
@@ -372,7 +389,8 @@ fn edges(
             && !yields_to_others
             && state.members.get(&node).is_none_or(Member::is_full)
     };
-    let (log, secrets) = (core.log.clone(), ground.secrets.clone());
+    let log = core.log.clone();
+    let secrets = ground.secrets.clone();
     Edges::new(
         log,
         secrets,

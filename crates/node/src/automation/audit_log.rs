@@ -31,7 +31,8 @@ impl Automation {
     }
 
     pub(super) async fn keep_audit_log(self) {
-        let (mut has_failed, mut is_signature_next) = (false, false);
+        let mut has_failed = false;
+        let mut is_signature_next = false;
         let mut next_record = tokio::time::Instant::now();
         loop {
             if !std::mem::take(&mut is_signature_next) {
@@ -96,7 +97,8 @@ mod tests {
 
     #[test]
     fn old_rows_outlast_raised_formats_until_the_upgrade_is_finished() {
-        let (mut state, secrets) = (State::default(), SecretSet::new(ClusterSecret::generate().unwrap()));
+        let mut state = State::default();
+        let secrets = SecretSet::new(ClusterSecret::generate().unwrap());
         let create = CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 };
         state.apply(&Command::Members(create)).unwrap();
         for command in state.raising_commands(2) {

@@ -14,7 +14,8 @@ const COMMANDS_MAX: usize = 250;
 
 impl Automation {
     pub(super) async fn judge_deadlines(self) {
-        let (mut planner, mut has_more) = (DeadlinePlanner::default(), false);
+        let mut planner = DeadlinePlanner::default();
+        let mut has_more = false;
         loop {
             if !std::mem::take(&mut has_more) {
                 tokio::time::sleep(Duration::from_millis(1001 - now_ms() % 1000)).await;

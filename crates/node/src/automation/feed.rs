@@ -18,7 +18,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(30);
 
 impl Automation {
     pub(super) async fn send_feed(self) {
-        let (mut names, mut readers) = (BTreeSet::new(), FuturesUnordered::new());
+        let mut names = BTreeSet::new();
+        let mut readers = FuturesUnordered::new();
         loop {
             tokio::select! {
                 Some(name) = readers.next() => drop(names.remove(&name)),
@@ -34,7 +35,8 @@ impl Automation {
 
     /// Ends when the reader is removed or this node is no longer the primary.
     async fn send_to(&self, name: IntegrationName, mut position: u64) -> IntegrationName {
-        let (mut pause, mut recorded_at) = (PAUSE_MIN, Instant::now());
+        let mut pause = PAUSE_MIN;
+        let mut recorded_at = Instant::now();
         while let Some(recorded) = self.recorded_position(&name) {
             if position > recorded && recorded_at.elapsed() >= LOOK_EVERY {
                 // If the position is not recorded, the next primary merely repeats some entries.

@@ -66,8 +66,12 @@ pub(crate) struct Automation {
 impl Automation {
     /// The loops run until the node stops.
     pub(crate) fn start(self, loops: &Loops) -> [JoinHandle<()>; 14] {
-        let (schedules, feed, objects) = (self.clone(), self.clone(), self.clone());
-        let (deadlines, keys, conversion) = (self.clone(), self.clone(), self.clone());
+        let schedules = self.clone();
+        let feed = self.clone();
+        let objects = self.clone();
+        let deadlines = self.clone();
+        let keys = self.clone();
+        let conversion = self.clone();
         let events = self.clone();
         let sites = self.clone();
         let approvals = self.clone();

@@ -43,10 +43,12 @@ fn due_commands(state: &State, items: &[Expiry], now_ms: u64) -> Vec<Command> {
 
 impl Automation {
     pub(super) async fn review(self) {
-        let (mut warnings, mut last) = (IssuedWarnings::default(), None::<((u64, bool), Instant)>);
+        let mut warnings = IssuedWarnings::default();
+        let mut last = None::<((u64, bool), Instant)>;
         loop {
             tokio::time::sleep(LOOK_EVERY).await;
-            let (state, is_primary) = (self.log.view().state, self.is_primary());
+            let state = self.log.view().state;
+            let is_primary = self.is_primary();
             let occasion = (state.settings_digest(), is_primary);
             if last.is_some_and(|(former, at)| former == occasion && at.elapsed() < REVIEW_EVERY) {
                 continue;

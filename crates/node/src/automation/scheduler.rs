@@ -46,7 +46,8 @@ fn skip_of(command: Command, answer: &Result<Outcome, Rejection>) -> Option<Comm
 
 impl Automation {
     pub(super) async fn fire_schedules(self) {
-        let (mut planner, mut has_more) = (SchedulePlanner::default(), false);
+        let mut planner = SchedulePlanner::default();
+        let mut has_more = false;
         loop {
             if !std::mem::take(&mut has_more) {
                 tokio::time::sleep(Duration::from_millis(1000 - now_ms() % 1000)).await;
@@ -118,7 +119,8 @@ mod tests {
 
     #[test]
     fn only_a_permanent_rejection_skips_a_run() {
-        let (account, kind) = (AccountName::parse("ann").unwrap(), KindPattern::parse("schedule.night").unwrap());
+        let account = AccountName::parse("ann").unwrap();
+        let kind = KindPattern::parse("schedule.night").unwrap();
         let fire = |firing| {
             Command::Routes(FireSchedule {
                 account: account.clone(),
@@ -128,7 +130,8 @@ mod tests {
                 now_ms: 9,
             })
         };
-        let (due, skipped) = (Firing::Due { after_ms: 1, due_ms: 2 }, Firing::Skipped { after_ms: 1, due_ms: 2 });
+        let due = Firing::Due { after_ms: 1, due_ms: 2 };
+        let skipped = Firing::Skipped { after_ms: 1, due_ms: 2 };
         for (firing, answer, expected) in [
             (due, Ok(Outcome::Done), None),
             (due, Err(Rejection::ConditionFailed), None),

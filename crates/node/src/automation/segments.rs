@@ -90,7 +90,8 @@ impl Automation {
             *amended = TransferId::default();
             return commands;
         }
-        let (store, mut after) = (self.segment_store(), *amended);
+        let store = self.segment_store();
+        let mut after = *amended;
         let lookup =
             tokio::task::spawn_blocking(move || (segment::amendment_command(&store, &state, &mut after), after));
         if let Ok((command, after)) = lookup.await {
@@ -102,7 +103,9 @@ impl Automation {
 
     /// Alternates between new segments and the upkeep of old ones, so that neither holds up the other. A long backlog is written first.
     async fn keep_segments(&self, stream: Stream, failures: &Failures) {
-        let (mut upkeep, mut rechecked, mut rechecked_at) = (Upkeep::new(stream), 0, Instant::now());
+        let mut upkeep = Upkeep::new(stream);
+        let mut rechecked = 0;
+        let mut rechecked_at = Instant::now();
         let mut logged = None;
         loop {
             let written = self.run_segment_job(stream, |state| segment::write_job(state, stream, false)).await;
@@ -157,7 +160,8 @@ impl Automation {
         let store = self.segment_store();
         let mut draft = tokio::task::spawn_blocking(move || job.build(&store, &state)).await??;
         self.files.background_rate().acquire(read_bytes).await;
-        let (blob, bytes) = (BlobId(new_id()), draft.take_bytes());
+        let blob = BlobId(new_id());
+        let bytes = draft.take_bytes();
         if bytes.is_empty() {
             return self.record_segment(draft.command(blob, Sha256([0; 32]), Vec::new(), now_ms())).await;
         }
@@ -175,7 +179,8 @@ impl Automation {
         if !(is_staged && matches!(is_recorded, Ok(true))) {
             return is_recorded;
         }
-        let (staged_ms, staged_at) = (now_ms(), Instant::now());
+        let staged_ms = now_ms();
+        let staged_at = Instant::now();
         while self.awaits_reserves(stream, staged_ms) && staged_at.elapsed() < RESERVE_PATIENCE {
             tokio::time::sleep(LOOK_EVERY / 4).await;
         }

@@ -28,7 +28,8 @@ fn refusal_in(answer: &Result<Outcome, Rejection>) -> Option<&Rejection> {
 
 impl Automation {
     pub(super) async fn watch_sites(self) {
-        let (mut pause, mut reported_at) = (IDLE_PAUSE, Instant::now());
+        let mut pause = IDLE_PAUSE;
+        let mut reported_at = Instant::now();
         loop {
             tokio::time::sleep(std::mem::replace(&mut pause, IDLE_PAUSE)).await;
             if !self.is_primary() || self.is_isolated() {

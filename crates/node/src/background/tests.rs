@@ -97,7 +97,8 @@ async fn node(loops: &Loops, dir: &std::path::Path) -> Node {
 }
 
 async fn survives_panics() {
-    let (loops, folder) = (Loops::default(), tempfile::tempdir().unwrap());
+    let loops = Loops::default();
+    let folder = tempfile::tempdir().unwrap();
     let node = node(&loops, folder.path()).await;
     let is_tested_here = |name: &str| !name.starts_with(THREADS) && name != ENDS;
     let statuses = || loops.statuses().into_iter().filter(|status| is_tested_here(&status.name));

@@ -47,7 +47,8 @@ impl Reading {
             processors: per_s(now.cpu_ms_total, then.cpu_ms_total) / 1000.0,
             resident_bytes: now.resident_bytes,
         });
-        let (now, then) = (&self.gateway, &before.gateway);
+        let now = &self.gateway;
+        let then = &before.gateway;
         Some(Sample {
             at: from_ms(self.at_ms),
             queue: self.queue.clone(),

@@ -9,7 +9,8 @@ use prometheus_client::registry::Registry;
 type EdgeLabels = Vec<(&'static str, String)>;
 
 pub(super) fn register(edges: &Edges, registry: &mut Registry) {
-    let (open, all) = (Family::<EdgeLabels, Gauge>::default(), Family::<EdgeLabels, Counter>::default());
+    let open = Family::<EdgeLabels, Gauge>::default();
+    let all = Family::<EdgeLabels, Counter>::default();
     for (name, counts) in edges.counts() {
         let edge = ("edge", name.to_string());
         let results =
@@ -25,7 +26,8 @@ pub(super) fn register(edges: &Edges, registry: &mut Registry) {
 }
 
 fn register_outgoing(edges: &Edges, registry: &mut Registry) {
-    let (open, all) = (Family::<EdgeLabels, Gauge>::default(), Family::<EdgeLabels, Counter>::default());
+    let open = Family::<EdgeLabels, Gauge>::default();
+    let all = Family::<EdgeLabels, Counter>::default();
     for (name, counts) in edges.outgoing_counts() {
         let edge = ("edge", name.to_string());
         for (result, count) in [

@@ -5,7 +5,8 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 
 pub(super) fn register(state: &State, registry: &mut Registry) {
-    let (usage, budget) = (state.guards.usage(), GuardBudget::of(&state.parameters));
+    let usage = state.guards.usage();
+    let budget = GuardBudget::of(&state.parameters);
     let fullest = state.guards.entries_of_accounts().map(|(_, entries)| entries).max().unwrap_or(0);
     for (name, help, value) in [
         ("guard_remembered_files", "Files that guard steps remember", usage.files),

@@ -59,7 +59,8 @@ impl IntegrationMetrics {
     pub(crate) fn problems(&self) -> Vec<IntegrationProblem> {
         let state = self.log.view().state;
         let of_site = |site: SiteAvailability<'_>| {
-            let (name, kind) = (site.name.to_string(), state.integrations.get(site.name)?.kind.clone());
+            let name = site.name.to_string();
+            let kind = state.integrations.get(site.name)?.kind.clone();
             let problem = IntegrationProblem { name, kind, problem: site.summary(), is_intended: site.is_closed() };
             (site.is_closed() || site.outage().is_some()).then(|| (site.name.clone(), problem))
         };
@@ -103,7 +104,8 @@ impl IntegrationMetrics {
     }
 
     fn register_backlog(&self, registry: &mut Registry) {
-        let (state, lag) = (self.log.view().state, Family::<IntegrationLabels, Gauge>::default());
+        let state = self.log.view().state;
+        let lag = Family::<IntegrationLabels, Gauge>::default();
         for (name, position) in state.tracking.feed_readers().iter() {
             lag.get_or_create(&IntegrationLabels { integration: name.to_string() })
                 .set((state.tracking.feed_position() - position) as i64);
@@ -147,8 +149,8 @@ impl IntegrationMetrics {
     }
 
     fn register_connections(&self, registry: &mut Registry) {
-        let (connections, logins) =
-            (Family::<ConnectionLabels, Gauge>::default(), Family::<IntegrationLabels, Counter>::default());
+        let connections = Family::<ConnectionLabels, Gauge>::default();
+        let logins = Family::<IntegrationLabels, Counter>::default();
         for (name, usage) in self.services.site_usage() {
             let integration = name.to_string();
             for (state, count) in [("busy", usage.busy), ("idle", usage.idle)] {
@@ -163,8 +165,8 @@ impl IntegrationMetrics {
     }
 
     pub(crate) fn register(&self, registry: &mut Registry) {
-        let (up, requests) =
-            (Family::<IntegrationLabels, Gauge>::default(), Family::<RequestLabels, Counter>::default());
+        let up = Family::<IntegrationLabels, Gauge>::default();
+        let requests = Family::<RequestLabels, Counter>::default();
         for (name, health) in self.health() {
             let integration = name.to_string();
             for (result, count) in [("answered", health.answered_total), ("failed", health.failed_total)] {

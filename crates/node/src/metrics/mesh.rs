@@ -17,7 +17,8 @@ pub(crate) struct MeshMetrics(pub(crate) Mesh);
 
 impl MeshMetrics {
     pub(crate) fn register(&self, registry: &mut Registry) {
-        let (sent, received) = (Family::<ClassLabels, Counter>::default(), Family::<ClassLabels, Counter>::default());
+        let sent = Family::<ClassLabels, Counter>::default();
+        let received = Family::<ClassLabels, Counter>::default();
         let frames = Family::<ClassLabels, Counter>::default();
         for traffic in self.0.traffic() {
             let labels = ClassLabels { lane: name(traffic.class) };

@@ -57,7 +57,9 @@ impl Measured {
         telemetry: &Telemetry,
         integrations: IntegrationMetrics,
     ) -> Self {
-        let (log, mesh, traces) = (LogMetrics(consensus), MeshMetrics(mesh), TraceMetrics::of(telemetry));
+        let log = LogMetrics(consensus);
+        let mesh = MeshMetrics(mesh);
+        let traces = TraceMetrics::of(telemetry);
         Self { work, partner_ports, log, mesh, traces, integrations, schedules: ScheduleMetrics::default() }
     }
 

@@ -51,7 +51,8 @@ impl PresentedCredentials {
 
     fn credentials(&self, local: &LocalCertificate, ports: &[TlsPort]) -> Result<Credentials, NodeProblem> {
         let current = self.ports.cluster.current();
-        let (trust, revoked) = (current.trust().clone(), current.revoked().clone());
+        let trust = current.trust().clone();
+        let revoked = current.revoked().clone();
         let parts = CredentialsParts { local: local.clone(), trust, revoked };
         if !ports.contains(&TlsPort::Cluster) {
             let made = Credentials::for_https(parts);
@@ -70,7 +71,8 @@ impl PresentedCredentials {
             return Ok(());
         }
         let current = self.ports.of(port).current();
-        let (alias, now) = (current.alias(), HttpsChain(&current.parts().local.chain));
+        let alias = current.alias();
+        let now = HttpsChain(&current.parts().local.chain);
         let refused = |reason: String| {
             let problem = format!(
                 "the port for {} of node {} presents the certificate {alias}; {reason}",

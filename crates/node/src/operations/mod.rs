@@ -74,8 +74,10 @@ impl Operations {
             NodeRequest::HandOver { to } => self.hand_over(to).await,
             NodeRequest::Workers => {
                 let pool = self.pool.get();
-                let (workers, busy) = (u64::from(pool.workers), u64::from(pool.busy));
-                let (is_claiming, is_drained) = (pool.claiming, pool.drained);
+                let workers = u64::from(pool.workers);
+                let busy = u64::from(pool.busy);
+                let is_claiming = pool.claiming;
+                let is_drained = pool.drained;
                 Ok(NodeAnswer::Workers { workers, busy, is_claiming, is_drained })
             }
             NodeRequest::ExpectRemoval { is_expected } => {

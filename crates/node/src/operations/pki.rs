@@ -76,7 +76,9 @@ impl Operations {
     }
 
     async fn in_store(&self, request: PkiRequest, state: &Arc<State>) -> Result<PkiAnswer, NodeProblem> {
-        let (node, store, name) = (self.node, self.keys.store.clone(), self.keys.name.clone());
+        let node = self.node;
+        let store = self.keys.store.clone();
+        let name = self.keys.name.clone();
         let shown =
             PresentedCredentials { node, ports: self.keys.ports.clone(), admin_url: self.keys.admin_url.clone() };
         let uses = TlsPort::ALL.map(|port| (port, alias_in_force(state, node, port)));

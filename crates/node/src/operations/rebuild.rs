@@ -33,7 +33,8 @@ impl Operations {
         let Ok(turn) = Arc::clone(&self.rebuilding).try_lock_owned() else {
             return Err(NodeProblem::wrong_state(running()).remedy(remedy));
         };
-        let (mesh, consensus) = (self.mesh.clone(), self.consensus.clone());
+        let mesh = self.mesh.clone();
+        let consensus = self.consensus.clone();
         // The task ends with its download, or with the consensus.
         let replacing = tokio::spawn(async move {
             let result = replace(&mesh, &consensus, from).await;

@@ -48,7 +48,8 @@ impl PartnerPort for FtpsPort {
         Box::pin(async move {
             let settings = &self.settings;
             let Some(listen) = settings.listen else { return Ok(()) };
-            let (connections_max, loops) = (parts.connections_max, parts.loops.clone());
+            let connections_max = parts.connections_max;
+            let loops = parts.loops.clone();
             let port = PortConfig { connections_max, proxy_protocol: settings.proxy_protocol.clone(), loops };
             let dependencies =
                 Dependencies { partners: Arc::clone(&parts.partners), metrics: Arc::clone(&self.metrics) };

@@ -84,7 +84,9 @@ impl Passes {
 
     /// Publishes a scan whose last batch is done, and the number of items that still need work.
     pub(crate) fn publish(&self, scan: &BlobScan, backlog: u64) {
-        let (mut board, kind, finished_passes) = (self.board.lock(), scan.kind, scan.finished_passes);
+        let mut board = self.board.lock();
+        let kind = scan.kind;
+        let finished_passes = scan.finished_passes;
         // A pass that fails keeps ageing, so that it becomes overdue.
         let sound = board.saved.passes.get(kind.name).filter(|_| scan.obstacle.is_some());
         let saved =
@@ -100,7 +102,8 @@ impl Passes {
         let is_due =
             board.is_unsaved && !board.is_saving && board.saved_at.is_none_or(|at| at.elapsed() >= SAVE_INTERVAL);
         if is_due && self.dir.is_some() {
-            (board.is_unsaved, board.is_saving) = (false, true);
+            board.is_unsaved = false;
+            board.is_saving = true;
             let passes = self.clone();
             tokio::task::spawn_blocking(move || passes.save());
         }
@@ -108,7 +111,8 @@ impl Passes {
 
     /// Publishes the backlog before a batch, which may take long. The cursor is saved only once the batch is done.
     pub(crate) fn publish_backlog(&self, scan: &BlobScan, backlog: u64) {
-        let (mut board, kind) = (self.board.lock(), scan.kind);
+        let mut board = self.board.lock();
+        let kind = scan.kind;
         let first = || PublishedPass { kind, backlog, obstacle: None, finished_passes: 0, since: Instant::now() };
         board.published.entry(kind.name).or_insert_with(first).backlog = backlog;
     }

@@ -176,7 +176,8 @@ impl BlobScan {
         let to_origin = origin
             .into_iter()
             .flat_map(|origin| rows(after.filter(|_| has_wrapped)).take_while(move |(blob, _)| *blob <= origin));
-        let (mut batch, mut batch_bytes) = (Vec::new(), 0_u64);
+        let mut batch = Vec::new();
+        let mut batch_bytes = 0_u64;
         for (examined, (blob, row)) in to_end.chain(to_origin).enumerate() {
             let is_full = !batch.is_empty() && (batch.len() >= limit.blobs || batch_bytes >= limit.bytes);
             if is_full || examined == PAGE_ROWS {
@@ -192,7 +193,8 @@ impl BlobScan {
                     batch_bytes = batch_bytes.saturating_add(bytes);
                 }
             }
-            (self.has_found, self.is_exhausted) = (true, false);
+            self.has_found = true;
+            self.is_exhausted = false;
         }
         self.is_at_end = true;
         Some(batch)
@@ -205,7 +207,8 @@ impl BlobScan {
         }
         self.rests_after_rows = Some(self.cursor.rows);
         self.cursor = PassCursor::at(self.cursor.origin);
-        (self.finished_ms, self.finished_passes) = (now_ms, self.finished_passes + 1);
+        self.finished_ms = now_ms;
+        self.finished_passes += 1;
         self.is_exhausted = !self.has_found;
         self.obstacle.take_if(|_| !self.has_found);
         true
@@ -219,7 +222,9 @@ impl BlobScan {
         if now_ms.checked_sub(self.finished_ms).is_some_and(|rested_ms| rested_ms < self.rest_ms(rows)) {
             return false;
         }
-        (self.rests_after_rows, self.has_found, self.expects_more) = (None, false, false);
+        self.rests_after_rows = None;
+        self.has_found = false;
+        self.expects_more = false;
         true
     }
 
@@ -248,7 +253,8 @@ mod tests {
     #[test]
     fn a_pass_visits_each_blob_once_from_any_origin_and_across_restarts() {
         for origin in 0..=11 {
-            let (mut scan, mut seen) = (BlobScan::new(KIND, PassCursor::default(), 0), Vec::new());
+            let mut scan = BlobScan::new(KIND, PassCursor::default(), 0);
+            let mut seen = Vec::new();
             scan.start_at(|| BlobId(origin));
             while !scan.is_at_end {
                 scan = BlobScan::new(KIND, scan.cursor, 0);
@@ -270,7 +276,8 @@ mod tests {
 
     #[test]
     fn a_search_reads_one_page_and_the_rest_of_an_earlier_pass_proves_nothing() {
-        let (mut scan, count) = (BlobScan::new(KIND, PassCursor::default(), 0), PAGE_ROWS + 10);
+        let mut scan = BlobScan::new(KIND, PassCursor::default(), 0);
+        let count = PAGE_ROWS + 10;
         assert_eq!(search(&mut scan, count as u128, 0, false), Some(Vec::new()));
         assert_eq!(scan.rows_left(count), 10);
         let mut resumed = BlobScan::new(KIND, scan.cursor, 0);

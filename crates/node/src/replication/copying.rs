@@ -198,7 +198,8 @@ impl Replication {
         if batch.has_failed.load(Ordering::Relaxed) && batch.started.elapsed() > PATIENCE {
             return Ok(Vec::new());
         }
-        let (blob, store) = (copy.blob, self.files.store());
+        let blob = copy.blob;
+        let store = self.files.store();
         // A copy may already be here, from an earlier attempt whose command was lost or from before this node was down.
         if !store.is_damaged(blob) && store.contains(blob) && store.verify(blob).await.ok() == Some(copy.digest) {
             return Ok(vec![blob]);

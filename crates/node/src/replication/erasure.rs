@@ -47,7 +47,8 @@ impl Replication {
     pub(crate) async fn keep_confirming(&self) {
         let mut views = self.consensus.watch();
         loop {
-            let (state, started) = (views.borrow_and_update().state.clone(), Instant::now());
+            let state = views.borrow_and_update().state.clone();
+            let started = Instant::now();
             self.files.store().confirm(|blob| state.contents.contains(&blob));
             drop(state);
             sleep(CONFIRM_PAUSE.max(started.elapsed() * CONFIRM_PAUSE_FACTOR)).await;
@@ -59,14 +60,16 @@ impl Replication {
 
     /// `old_log` is the folder to which a diverged log is moved. Runs until the node aborts it.
     pub(crate) async fn keep_erasing(&self, old_log: &Path, history: &History) {
-        let (mut progress, mut scan) = (Progress::default(), self.passes.resume(ERASURE));
+        let mut progress = Progress::default();
+        let mut scan = self.passes.resume(ERASURE);
         loop {
             sleep(LOOK_EVERY).await;
             if is_request_due(&self.consensus.view().state) && self.consensus.status().leader == Some(self.node) {
                 self.tell_log(Command::erase(now_ms())).await;
             }
             let erasure = self.consensus.view().state.encryption.erasure();
-            let (number, own) = (erasure.number, erasure.nodes.get(&self.node).cloned().unwrap_or_default());
+            let number = erasure.number;
+            let own = erasure.nodes.get(&self.node).cloned().unwrap_or_default();
             if own.finished >= number || self.consensus.view().state.encryption.is_erased(number) {
                 scan.idle(now_ms());
                 self.passes.publish(&scan, 0);
@@ -113,7 +116,8 @@ impl Replication {
             progress.is_log_erased = log.is_ok();
         }
         log.and(self.erase_blobs(&mut progress.doubtful).await)?;
-        let (history, state) = (history.clone(), self.consensus.view().state.clone());
+        let history = history.clone();
+        let state = self.consensus.view().state.clone();
         if let Err(error) = tokio::task::spawn_blocking(move || history.erase_obsolete_index(&state)).await? {
             bail!("the index of the history may still have deleted records: {error}");
         }
@@ -133,7 +137,8 @@ impl Replication {
             Some(blobs) => blobs,
             None => self.unlisted_blobs().await,
         };
-        let (store, mut left) = (self.files.store(), Vec::new());
+        let store = self.files.store();
+        let mut left = Vec::new();
         for blob in &unlisted {
             tokio::task::consume_budget().await;
             // In this order: a blob that was confirmed after the view was taken would look deleted.
@@ -174,7 +179,9 @@ impl Replication {
         }
         drop(self.counters.writing.lock().await);
         self.counters.fetching.settle(&self.consensus.view().state).await;
-        let (view, mut unlisted, mut after) = (self.consensus.view(), Vec::new(), None);
+        let view = self.consensus.view();
+        let mut unlisted = Vec::new();
+        let mut after = None;
         loop {
             let page = self.files.store().list(after, PAGE_BLOBS);
             let Some((last, _)) = page.last() else { return unlisted };

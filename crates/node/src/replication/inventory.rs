@@ -81,7 +81,8 @@ impl Replication {
 
     /// Continues the pass for one round, and then deals with the copies that are known to be unusable.
     pub(super) async fn take_inventory(&self, inventory: &mut StoreInventory) {
-        let (started, layout) = (Instant::now(), layout_of(&self.consensus.view().state));
+        let started = Instant::now();
+        let layout = layout_of(&self.consensus.view().state);
         if inventory.layout.replace(layout.clone()).is_some_and(|earlier| earlier != layout) {
             inventory.scan.wake();
         }

@@ -45,7 +45,9 @@ impl Layout {
         let present: BTreeSet<NodeId> = full().filter(is_present).map(|member| member.id).collect();
         let keepers: BTreeSet<NodeId> =
             present.iter().copied().filter(|node| state.members.keeps_contents(*node)).collect();
-        let (mut zones, mut lost_zones, mut lost) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        let mut zones = BTreeMap::new();
+        let mut lost_zones = BTreeMap::new();
+        let mut lost = BTreeMap::new();
         let data_zones = if state.members.spans_zones() { state.members.data_zones() } else { BTreeSet::new() };
         for zone in data_zones {
             let is_inside = |member: &&Member| {

@@ -51,7 +51,8 @@ impl RepairSearch {
     /// Counts the missing copies. New ones may lie behind the cursor, so they ask for another pass.
     fn count(&mut self, node: NodeId, state: &State, layout: &Layout) {
         let mut sets = BTreeMap::new();
-        (self.backlog, self.lacks_source) = (0, false);
+        self.backlog = 0;
+        self.lacks_source = false;
         // The copies of a lost zone count as too few, but they are the work of rebalancing.
         for (holders, held) in state.contents.by_holders().filter(|(set, _)| layout.needs(set).contains(&Need::Missing))
         {

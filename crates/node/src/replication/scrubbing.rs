@@ -54,7 +54,8 @@ fn interval_after(read_bytes: u64, batch_bytes: u64) -> Duration {
 impl Replication {
     /// Runs as a separate loop, so that replacing a lost copy does not wait while a large blob is verified.
     pub(crate) async fn keep_reading(&self) {
-        let (mut scan, mut pause) = (self.passes.resume(SCRUB), HOUSEKEEPING_INTERVAL);
+        let mut scan = self.passes.resume(SCRUB);
+        let mut pause = HOUSEKEEPING_INTERVAL;
         loop {
             self.passes.publish(&scan, scan.rows_left(self.files.store().len()));
             sleep(pause).await;
@@ -65,7 +66,8 @@ impl Replication {
 
     /// Returns the time until the next batch.
     pub(super) async fn scrub_batch(&self, scan: &mut BlobScan) -> Duration {
-        let (store, mut read_bytes) = (self.files.store(), 0);
+        let store = self.files.store();
+        let mut read_bytes = 0;
         let limit = BatchLimit { blobs: usize::MAX, bytes: batch_bytes(store.len() as u64, store.bytes()) };
         let pick = |_: BlobId, stat: BlobStat| {
             read_bytes += stat.length + BLOB_COST_BYTES;

@@ -143,7 +143,8 @@ impl Replication {
     async fn write(&self, state: &State, blob: BlobId, reads: &Semaphore) -> Result<()> {
         let store = self.files.store();
         let Some(record) = state.contents.get(&blob) else { return Ok(()) };
-        let (digest, holders) = (BlobDigest::of(record), record.holders.clone());
+        let digest = BlobDigest::of(record);
+        let holders = record.holders.clone();
         if store.is_damaged(blob) {
             self.files.repair(blob, digest, &holders).await?;
             return Ok(());
@@ -177,7 +178,8 @@ mod tests {
             ("nlln", ".WW."),
             ("---------n", "WWWWWWWWW."),
         ] {
-            let (mut now, mut newest) = (Instant::now(), None);
+            let mut now = Instant::now();
+            let mut newest = None;
             let mut gathering = Gathering { since: now, newest };
             let round = |(number, check): (usize, char)| {
                 now += INTERVAL;

@@ -62,7 +62,8 @@ impl Replication {
             self.counters.strays.lock().clear();
             return;
         }
-        let (mut strays, mut total) = (Vec::new(), SweepReport::default());
+        let mut strays = Vec::new();
+        let mut total = SweepReport::default();
         while let Some(batch) = self.search_unreferenced(scan, grace_ms, &mut strays) {
             match self.sweep_batch(&batch, grace_ms).await {
                 Ok(report) => {
@@ -85,7 +86,8 @@ impl Replication {
             sleep(PAGE_PAUSE).await;
         }
         if total.removed_blobs > 0 {
-            let (blobs, bytes) = (total.removed_blobs, total.removed_bytes);
+            let blobs = total.removed_blobs;
+            let bytes = total.removed_bytes;
             tracing::info!(blobs, bytes, "swept contents that are no longer referenced");
         }
     }
@@ -104,10 +106,12 @@ impl Replication {
     /// hurries the next pass if an erasure waits for it, or if the space matters, as during a conversion.
     fn may_have_unlisted_blobs(&self, scan: &mut BlobScan) -> bool {
         let view = self.consensus.view();
-        let (state, erasure) = (&*view.state, view.state.encryption.erasure());
+        let state = &*view.state;
+        let erasure = view.state.encryption.erasure();
         let is_erasing = erasure.nodes.get(&self.node).map_or(0, |own| own.finished) < erasure.number
             && !state.encryption.is_erased(erasure.number);
-        let (store, listed) = (self.files.store(), state.contents.holding(|holders| holders.contains(&self.node)));
+        let store = self.files.store();
+        let listed = state.contents.holding(|holders| holders.contains(&self.node));
         let unlisted_bytes = store.bytes().saturating_sub(self.kept(state).bytes);
         let is_space_short = store.free_bytes().is_ok_and(|free_bytes| unlisted_bytes > free_bytes / 4);
         if is_erasing || is_space_short || contents::store_fault(state, self.node).is_some() {
@@ -125,7 +129,9 @@ impl Replication {
     }
 
     fn search_unreferenced(&self, scan: &mut BlobScan, grace_ms: u64, strays: &mut Vec<BlobId>) -> Option<Vec<BlobId>> {
-        let (state, store, now_ms) = (Arc::clone(&self.consensus.view().state), self.files.store(), now_ms());
+        let state = Arc::clone(&self.consensus.view().state);
+        let store = self.files.store();
+        let now_ms = now_ms();
         let removes_surplus = rebalancing::removes_surplus(&state, self.node);
         let pick = |blob: BlobId, stat: BlobStat| {
             if removes_surplus && strays.len() < STRAYS_MAX && rebalancing::is_stray(&state, self.node, blob) {
@@ -142,7 +148,8 @@ impl Replication {
             return Ok(SweepReport::default());
         }
         // In this order: a blob that is committed after the view must be young at `now_ms`, and no repair may adopt one meanwhile.
-        let (busy, now_ms) = (self.counters.busy.claim_all(blobs), now_ms());
+        let busy = self.counters.busy.claim_all(blobs);
+        let now_ms = now_ms();
         let view = self.consensus.linearizable_view().await?;
         let late = late_contents(recovery::latest_report(&view.state), now_ms);
         let awaits_recovery = recovery::is_postponed(&view.state);

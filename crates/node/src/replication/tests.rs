@@ -221,7 +221,8 @@ impl Scene {
 
     async fn other_goes(&self) {
         self.peer.is_up.store(false, Ordering::Relaxed);
-        let (session, reason) = (SessionId(OTHER.0), "test".to_owned());
+        let session = SessionId(OTHER.0);
+        let reason = "test".to_owned();
         self.propose(&[Command::Members(NodeLost { node: OTHER, session, reason, now_ms: LONG_AGO_MS })]).await;
     }
 
@@ -248,8 +249,10 @@ impl Scene {
 
     /// Runs a full scan: missing copies are reported, replaced and counted. Returns the number of blobs with too few copies.
     async fn look(&self) -> u64 {
-        let (replication, passes) = (&self.replication, Passes::default());
-        let (mut inventory, mut search) = (StoreInventory::new(&passes), RepairSearch::new(&passes));
+        let replication = &self.replication;
+        let passes = Passes::default();
+        let mut inventory = StoreInventory::new(&passes);
+        let mut search = RepairSearch::new(&passes);
         for _ in 0..2 {
             replication.take_inventory(&mut inventory).await;
             while replication.repair_batch(&mut search).await {}
@@ -265,7 +268,8 @@ impl Scene {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_damaged_copy_is_kept_until_a_good_one_arrives() {
     let scene = Scene::start().await;
-    let (blob, bytes) = (BlobId(1), vec![3; 400_000]);
+    let blob = BlobId(1);
+    let bytes = vec![3; 400_000];
     let store = scene.replication.files.store().clone();
     let digest = put(&store, &bytes, blob).await;
     put(&scene.peer.store, &bytes, blob).await;
@@ -308,7 +312,8 @@ async fn a_missing_copy_is_replaced() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_damaged_copy_is_removed_when_there_are_enough_good_ones() {
     let scene = Scene::start().await;
-    let (blob, bytes) = (BlobId(1), vec![3; 400_000]);
+    let blob = BlobId(1);
+    let bytes = vec![3; 400_000];
     let store = scene.replication.files.store().clone();
     let digest = put(&store, &bytes, blob).await;
     scene.propose(&[stored(blob, digest)]).await;
@@ -324,7 +329,8 @@ async fn a_damaged_copy_is_removed_when_there_are_enough_good_ones() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_last_copy_is_kept_even_if_damaged() {
     let scene = Scene::start().await;
-    let (blob, bytes) = (BlobId(1), vec![3; 400_000]);
+    let blob = BlobId(1);
+    let bytes = vec![3; 400_000];
     let digest = put(scene.replication.files.store(), &bytes, blob).await;
     scene.propose(&[stored(blob, digest), Command::Contents(ReplicaLost { blob, node: OTHER })]).await;
     scene.damage();
@@ -409,7 +415,8 @@ async fn contents_carried_by_the_log_are_written_without_waiting_for_a_lost_node
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn many_small_copies_share_their_syncs_and_log_entries_and_a_lost_one_blocks_no_other() {
     let scene = Scene::start().await;
-    let (consensus, store) = (&scene.replication.consensus, scene.replication.files.store());
+    let consensus = &scene.replication.consensus;
+    let store = scene.replication.files.store();
     let formats = consensus.view().state.use_formats(Release::newest(), "ada", LONG_AGO_MS);
     scene.propose(&[formats]).await;
     let blobs: Vec<BlobId> = (1..=1_200).map(BlobId).collect();
@@ -420,7 +427,8 @@ async fn many_small_copies_share_their_syncs_and_log_entries_and_a_lost_one_bloc
     scene.peer.store.delete(blobs[5]).await.unwrap();
     let first_index = consensus.view().index;
     assert_eq!((scene.look().await, store.len()), (1, 1_199));
-    let (entries, syncs) = (consensus.view().index - first_index, store.counters().snapshot().segment_syncs);
+    let entries = consensus.view().index - first_index;
+    let syncs = store.counters().snapshot().segment_syncs;
     assert!(entries <= 8 && syncs <= 600, "{entries} entries and {syncs} syncs");
     assert_eq!((scene.holders(blobs[5]), scene.holders(blobs[1_199])), (vec![OTHER], vec![HERE, OTHER]));
     consensus.shutdown().await;
@@ -429,7 +437,8 @@ async fn many_small_copies_share_their_syncs_and_log_entries_and_a_lost_one_bloc
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_sweep_deletes_only_what_a_current_view_does_not_list() {
     let scene = Scene::start().await;
-    let (replication, store) = (&scene.replication, scene.replication.files.store());
+    let replication = &scene.replication;
+    let store = scene.replication.files.store();
     let blobs = [1, 2, 3].map(BlobId);
     for blob in blobs {
         put(store, b"contents", blob).await;
@@ -457,7 +466,8 @@ async fn an_erasure_waits_for_an_upload_that_is_not_committed() {
     put(store, b"contents", uploading).await;
     // A part of an upload has no transfer, but this node has seen it in the state.
     store.confirm(|blob| blob == seen);
-    let (account, path) = (AccountName::parse("ann").unwrap(), FilePath::parse(&deleted.to_string()).unwrap());
+    let account = AccountName::parse("ann").unwrap();
+    let path = FilePath::parse(&deleted.to_string()).unwrap();
     scene.propose(&[stored(deleted, digest), Command::Files(RemoveFile { account, path, expected: None })]).await;
 
     let mut doubtful = None;
@@ -472,7 +482,8 @@ async fn an_erasure_waits_for_an_upload_that_is_not_committed() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_surplus_or_unlisted_copy_is_deleted_only_if_the_remaining_one_is_intact() {
     let scene = Scene::start().await;
-    let (replication, store) = (&scene.replication, scene.replication.files.store());
+    let replication = &scene.replication;
+    let store = scene.replication.files.store();
     // In each half, the other node's copies are intact, different and missing.
     let blobs = [1, 2, 3, 4, 5, 6].map(BlobId);
     for (blob, other) in blobs.into_iter().zip([Some(b"right"), Some(b"wrong"), None].into_iter().cycle()) {
@@ -514,7 +525,8 @@ async fn a_surplus_or_unlisted_copy_is_deleted_only_if_the_remaining_one_is_inta
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_late_request_to_remove_an_upload_spares_a_repaired_copy() {
     let scene = Scene::start().await;
-    let (replication, store) = (&scene.replication, scene.replication.files.store());
+    let replication = &scene.replication;
+    let store = scene.replication.files.store();
     let blobs = [1, 2, 3, 4].map(BlobId);
     let [repaired, arriving, unlisted, failed] = blobs;
     let digest = put(&scene.peer.store, b"contents", repaired).await;
@@ -536,7 +548,8 @@ async fn a_late_request_to_remove_an_upload_spares_a_repaired_copy() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn copies_that_the_first_pass_could_not_see_are_missed_without_a_rest() {
     let scene = Scene::start().await;
-    let (replication, [old, late, small]) = (&scene.replication, [1, 2, 3].map(BlobId));
+    let replication = &scene.replication;
+    let [old, late, small] = [1, 2, 3].map(BlobId);
     let formats = replication.consensus.view().state.use_formats(Release::newest(), "ada", LONG_AGO_MS);
     let digest = put(replication.files.store(), b"contents", old).await;
     let written = |node| Command::Contents(flotilla_model::ContentsWritten { node, contents: vec![small] });
@@ -566,19 +579,23 @@ async fn a_copy_that_was_dropped_during_a_scan_is_not_missing() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_long_move_ends_when_it_is_no_longer_wanted() {
     let blob = BlobId(1);
-    let (account, path) = (AccountName::parse("ann").unwrap(), FilePath::parse(&blob.to_string()).unwrap());
-    let (session, reason) = (SessionId(OTHER.0), "test".to_owned());
+    let account = AccountName::parse("ann").unwrap();
+    let path = FilePath::parse(&blob.to_string()).unwrap();
+    let session = SessionId(OTHER.0);
+    let reason = "test".to_owned();
     for change in [
         set("Files.rebalance", "off"),
         Command::Files(RemoveFile { account, path, expected: None }),
         Command::Members(NodeLost { node: OTHER, session, reason, now_ms: LONG_AGO_MS }),
     ] {
         let scene = Scene::start().await;
-        let (replication, digest) = (&scene.replication, put(&scene.peer.store, &vec![3; 8 << 20], blob).await);
+        let replication = &scene.replication;
+        let digest = put(&scene.peer.store, &vec![3; 8 << 20], blob).await;
         let slowly = set("Files.rebalanceRate", "1048576");
         scene.propose(&[stored(blob, digest), Command::Contents(ReplicaLost { blob, node: HERE }), slowly]).await;
         // The move reads the state when it is first polled, which is before the change.
-        let (changes, blobs) = ([change], [blob]);
+        let changes = [change];
+        let blobs = [blob];
         let (moved, ()) =
             futures::future::join(replication.copy_all(&blobs, CopyPurpose::Move), scene.propose(&changes)).await;
         assert_eq!(
@@ -593,7 +610,8 @@ async fn a_long_move_ends_when_it_is_no_longer_wanted() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_repair_from_another_zone_keeps_to_the_rate_between_zones() {
     let scene = Scene::start().await;
-    let (replication, blob) = (&scene.replication, BlobId(1));
+    let replication = &scene.replication;
+    let blob = BlobId(1);
     let digest = put(&scene.peer.store, &vec![3; 4 << 20], blob).await;
     let zone =
         |node, name| Command::Members(SetMemberZone { node, zone: ZoneName::parse(name).ok(), now_ms: LONG_AGO_MS });

@@ -101,7 +101,8 @@ impl Reserve {
     }
 
     async fn work_off_queue(&self) {
-        let (mut transfers, mut next_look) = (FuturesUnordered::new(), Instant::now());
+        let mut transfers = FuturesUnordered::new();
+        let mut next_look = Instant::now();
         loop {
             if Instant::now() >= next_look {
                 let started = Instant::now();

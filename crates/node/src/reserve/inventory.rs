@@ -80,8 +80,9 @@ impl Inventory {
         let hand_over = state.members.hand_over().and_then(|row| members::is_closed_for(state, row.reserve));
         let suspects = self.suspects(state, hand_over, damaged);
         let earlier = self.confirmed.as_ref().filter(|_| suspects.is_some()).map(|last| last.counted);
-        let (mut shortfall, mut counted, mut missing) =
-            (Shortfall::default(), earlier.unwrap_or_default(), BTreeMap::new());
+        let mut shortfall = Shortfall::default();
+        let mut counted = earlier.unwrap_or_default();
+        let mut missing = BTreeMap::new();
         let mut check = |blob: BlobId, row: &BlobRecord| {
             if !is_missing(blob, row) {
                 return;
@@ -111,7 +112,8 @@ impl Inventory {
             self.confirmed = Some(ConfirmedBlobs { rows, contact_ms, missing, counted, hand_over });
         } else if let Some(confirmed) = &mut self.confirmed {
             // The slice moves on, so its findings must be remembered.
-            (confirmed.missing, confirmed.counted) = (missing, counted);
+            confirmed.missing = missing;
+            confirmed.counted = counted;
         }
         shortfall.add(counted);
         shortfall
@@ -165,7 +167,10 @@ mod tests {
     fn admit(name: &str, token: Option<Sha256>, role: MemberRole) -> Command {
         let text = || name.to_owned();
         let authority = Authority { fingerprint: text(), certificate_pem: text(), node: None, added_ms: 1 };
-        let (name, mesh_address, admin_url, transfer_url) = (text(), text(), text(), text());
+        let name = text();
+        let mesh_address = text();
+        let admin_url = text();
+        let transfer_url = text();
         let member =
             AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, zone: None, now_ms: 1 };
         Command::Members(AdmitMember(member))
@@ -230,7 +235,8 @@ mod tests {
 
     /// Ten blobs, which the inventory has found in the store.
     fn complete() -> (State, Inventory, Vec<BlobId>) {
-        let (mut state, mut inventory) = (cluster(), small_inventory());
+        let mut state = cluster();
+        let mut inventory = small_inventory();
         let blobs = (100..110).map(|begun_ms| upload(&mut state, begun_ms)).collect();
         assert_eq!(counted(&mut inventory, &state, Some(1000), &[]), (10, 0));
         (state, inventory, blobs)
@@ -238,7 +244,8 @@ mod tests {
 
     #[test]
     fn a_missing_blob_counts_from_the_last_moment_at_which_it_was_not_acknowledged() {
-        let (mut state, mut inventory) = (cluster(), small_inventory());
+        let mut state = cluster();
+        let mut inventory = small_inventory();
         let old = upload(&mut state, 100);
         assert_eq!(compare(&mut inventory, &state, 5000, &[old]), Some(100), "the first comparison has only the id");
         assert_eq!(compare(&mut inventory, &state, 6000, &[]), None);
@@ -282,7 +289,8 @@ mod tests {
     #[test]
     fn all_blobs_are_checked_once_for_a_hand_over() {
         let (mut state, mut inventory, blobs) = complete();
-        let (secret_hash, created_by) = (Sha256([1; 32]), String::new());
+        let secret_hash = Sha256([1; 32]);
+        let created_by = String::new();
         for command in [
             state.use_formats(Release::newest(), "", 1),
             Command::Members(CreateJoinToken { secret_hash, expires_ms: 1000, created_by, now_ms: 1 }),

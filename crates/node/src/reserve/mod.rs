@@ -79,7 +79,8 @@ impl Reserve {
 
     /// The loops run until the node aborts them.
     pub(crate) fn start(self: &Arc<Self>, loops: &Loops) -> [JoinHandle<()>; 2] {
-        let (fetching, reporting) = (Arc::clone(self), Arc::clone(self));
+        let fetching = Arc::clone(self);
+        let reporting = Arc::clone(self);
         [
             tokio::spawn(loops.keep("reserve-contents", move || Arc::clone(&fetching).keep_fetching())),
             tokio::spawn(loops.keep("reserve-progress", move || Arc::clone(&reporting).keep_reporting())),

@@ -88,7 +88,8 @@ impl Reserve {
 
     /// Counts the blobs that the store lacks, and queues them. After a start, this takes seconds for millions of blobs.
     async fn compare(self: &Arc<Self>, view: &View, contact_ms: Option<u64>) -> Shortfall {
-        let (reserve, state) = (Arc::clone(self), Arc::clone(&view.state));
+        let reserve = Arc::clone(self);
+        let state = Arc::clone(&view.state);
         let comparing = tokio::task::spawn_blocking(move || {
             let damaged = reserve.files.store().damaged();
             let mut inventory = reserve.inventory.lock();
@@ -134,7 +135,8 @@ impl Reserve {
         let cancelled = hand_over.filter(|row| row.phase == HandOverPhase::Cancelling).map(|row| row.number);
         let mut answer = complete.map(ReserveAnswer::HasEverything).or(cancelled.map(ReserveAnswer::StaysReserve));
         if let Err(error) = self.save(ReserveProgress::of(&report, complete)).await {
-            (answer, report.obstacle) = (None, Some(error.to_string()));
+            answer = None;
+            report.obstacle = Some(error.to_string());
         }
         let former = self.report.lock().replace(report.clone());
         if let Some(reason) = &report.obstacle

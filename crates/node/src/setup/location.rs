@@ -110,8 +110,11 @@ mod tests {
             ("n1.test", &["2001:db8::1"], Some("0.0.0.0"), "0.0.0.0"),
             ("n1.test", &["10.0.0.1"], Some("10.0.0.1"), "10.0.0.1"),
         ] {
-            let (bind, name) = (chosen.map(|chosen: &str| chosen.parse().unwrap()), name.to_owned());
-            let (cluster_port, admin_port, transfer_port) = (1, 2, 3);
+            let bind = chosen.map(|chosen: &str| chosen.parse().unwrap());
+            let name = name.to_owned();
+            let cluster_port = 1;
+            let admin_port = 2;
+            let transfer_port = 3;
             let mut place = NodeLocation {
                 dir: PathBuf::new(),
                 name,

@@ -226,7 +226,8 @@ mod tests {
     fn no_port_may_be_used_twice() {
         let mut place = place(44431);
         assert_eq!(same_ports(&place), []);
-        (place.admin_port, place.transfer_port) = (8443, 8443);
+        place.admin_port = 8443;
+        place.transfer_port = 8443;
         let found = same_ports(&place);
         assert_eq!(found.len(), 1);
         assert_eq!(found[0].what, "--admin-port and --transfer-port are both 8443");

@@ -125,7 +125,8 @@ mod tests {
             root_key: None,
             other_names: vec!["service".to_owned()],
         };
-        let (secret, authority) = (ClusterSecret::generate().unwrap(), make_authority(&place).unwrap());
+        let secret = ClusterSecret::generate().unwrap();
+        let authority = make_authority(&place).unwrap();
         let alias: Alias = "mesh".parse().unwrap();
         let joined = |node| {
             store_trust(&store, &secret, &authority, &place, node, alias.as_str(), &[]).unwrap();

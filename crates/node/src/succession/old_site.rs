@@ -55,7 +55,8 @@ impl Superseded {
 impl Succession {
     /// Stops this node if the notice proves that one of its cluster's reserves was promoted.
     pub(super) fn accept(&self, sealed: Vec<String>) -> PlainAnswer {
-        let (proofs, state) = (self.proofs(), self.consensus.view().state.clone());
+        let proofs = self.proofs();
+        let state = self.consensus.view().state.clone();
         let Some(promotion) = proofs.open_notice(&sealed) else { return PlainAnswer::Refused };
         // Backups and removed nodes have the secret too. Without this check, they could stop any cluster.
         if !state.members.is_reserve(promotion.node) {
@@ -88,7 +89,8 @@ impl Succession {
 
     /// Asks the reserves whether they were promoted. A site that returns after an outage thus stops before it runs any step.
     pub(crate) async fn ask_reserves(&self) -> anyhow::Result<()> {
-        let (proofs, state) = (self.proofs(), self.consensus.view().state.clone());
+        let proofs = self.proofs();
+        let state = self.consensus.view().state.clone();
         let reserves = state.members.reserves().filter(|member| member.id != self.node);
         let inquiries: Vec<_> = reserves.map(|member| (&member.mesh_address, proofs.inquiry_for(member.id))).collect();
         let asking: Vec<_> =

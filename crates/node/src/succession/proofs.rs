@@ -17,7 +17,8 @@ pub(crate) struct Proofs {
 
 impl Proofs {
     pub(crate) fn new(secrets: &SecretSet, cluster: &str) -> Self {
-        let (mac_keys, sealing_keys) = (secrets.keys(Purpose::Promotion), secrets.keys(Purpose::PromotionNotice));
+        let mac_keys = secrets.keys(Purpose::Promotion);
+        let sealing_keys = secrets.keys(Purpose::PromotionNotice);
         Self { cluster: cluster.to_owned(), mac_keys, sealing_keys }
     }
 
@@ -136,7 +137,8 @@ mod tests {
 
     #[test]
     fn the_largest_notice_fits_into_a_request() {
-        let (cluster, secrets) = ("f".repeat(32), SecretSet::new(secret(1)).accepting(secret(2)).accepting(secret(3)));
+        let cluster = "f".repeat(32);
+        let secrets = SecretSet::new(secret(1)).accepting(secret(2)).accepting(secret(3));
         let promotion = Promotion {
             former_cluster: cluster.clone(),
             cluster: cluster.clone(),
@@ -155,9 +157,10 @@ mod tests {
 
     #[test]
     fn inquiries_and_receipts_are_valid_for_one_node_of_one_cluster() {
-        let (own, node) = (proofs(1, "aa"), NodeId(4));
-        let (inquiry_hashes, receipt_hashes) =
-            (own.notice_of(&promotion()).unwrap().inquiry_hashes, hashes(&own.receipts(node)));
+        let own = proofs(1, "aa");
+        let node = NodeId(4);
+        let inquiry_hashes = own.notice_of(&promotion()).unwrap().inquiry_hashes;
+        let receipt_hashes = hashes(&own.receipts(node));
         for (secret, cluster, id, is_valid) in
             [(1, "aa", 4, true), (1, "aa", 2, false), (1, "bb", 4, false), (2, "aa", 4, false)]
         {

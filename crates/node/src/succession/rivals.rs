@@ -33,7 +33,8 @@ mod tests {
 
     #[test]
     fn a_rival_is_new_once_and_forgotten_when_it_falls_silent() {
-        let (rivals, start) = (Rivals::default(), Instant::now());
+        let rivals = Rivals::default();
+        let start = Instant::now();
         let at = |seconds| start + Duration::from_secs(seconds);
         assert!(rivals.note("a:1", at(0)) && !rivals.note("a:1", at(20)));
         assert_eq!(rivals.addresses(at(49)), ["a:1"]);

@@ -47,7 +47,8 @@ pub(crate) struct AcmeProtocol {
 
 impl AcmeProtocol {
     fn open(&self, alias: &str, sealed: &Sealed) -> Result<Zeroizing<Vec<u8>>> {
-        let (keys, context) = (self.secrets.current().keys(Purpose::SealedValues), acme_context(alias));
+        let keys = self.secrets.current().keys(Purpose::SealedValues);
+        let context = acme_context(alias);
         let opened = keys.iter().find_map(|key| key.open(&context, &sealed.0).ok());
         opened.context("it is sealed under another cluster secret: set the certificate's order again")
     }
@@ -76,7 +77,8 @@ impl AcmeProtocol {
 
     /// Whether every reachable node has applied the log up to `index`.
     fn have_applied(&self, index: u64) -> bool {
-        let (now_ms, state) = (self.clock.monotonic_ms(), self.log.view().state);
+        let now_ms = self.clock.monotonic_ms();
+        let state = self.log.view().state;
         self.beats.latest().into_iter().all(|(node, (beat, came_ms))| {
             let is_heard = state.members.is_member(node) && now_ms.saturating_sub(came_ms) < SILENCE_MAX_MS;
             !is_heard || beat.applied_index >= index
@@ -84,8 +86,8 @@ impl AcmeProtocol {
     }
 
     async fn carry_out(&self, alias: &str, wanted: &AcmeCertificate) -> Result<(), OrderRefusal> {
-        let (settings, refused) =
-            (&wanted.settings, |error: anyhow::Error| OrderRefusal { reason: error.to_string(), retry_after_ms: None });
+        let settings = &wanted.settings;
+        let refused = |error: anyhow::Error| OrderRefusal { reason: error.to_string(), retry_after_ms: None };
         // An account that cannot be decrypted is replaced: the CA creates a new one.
         let account = wanted.account.as_ref().and_then(|sealed| self.open(alias, sealed).ok());
         let account = account.as_ref().and_then(|bytes| std::str::from_utf8(bytes).ok());

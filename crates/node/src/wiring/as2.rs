@@ -39,7 +39,9 @@ impl As2Link for As2Partners {
         ours: Option<&'a As2Name>,
     ) -> BoxFuture<'a, Result<Option<As2Relationship>, BoxError>> {
         Box::pin(async move {
-            let (services, theirs, ours) = (Arc::clone(&self.0), theirs.clone(), ours.cloned());
+            let services = Arc::clone(&self.0);
+            let theirs = theirs.clone();
+            let ours = ours.cloned();
             // After a change of the settings, keys and certificates are parsed again.
             let found = spawn_blocking(move || services.as2_partner_by_names(&theirs, ours.as_ref())).await;
             match found? {

@@ -99,7 +99,8 @@ impl SecretStore for Secrets {
 fn reseal_shared_routes(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     let shared = state.routes.shared_routes().iter().map(|(kind, row)| (None, kind, &row.route));
     let versions = state.routes.versions().iter().map(|((account, kind, _), row)| (account.as_ref(), kind, &row.route));
-    let (mut commands, mut seen) = (Vec::new(), std::collections::BTreeSet::new());
+    let mut commands = Vec::new();
+    let mut seen = std::collections::BTreeSet::new();
     for (account, kind, route) in shared.chain(versions) {
         for former in route.steps.iter().filter_map(|step| step.webhook()?.key.as_ref()) {
             if seen.insert((account, kind, &former.0))

@@ -33,7 +33,8 @@ pub(crate) struct ConnectionGuard(Arc<Mutex<OpenConnections>>, IpAddr);
 
 impl Admissions {
     pub(crate) fn enter(&self, settings: &EdgeSettings, address: IpAddr) -> Option<ConnectionGuard> {
-        let (is_allowed, key) = (settings.allows(address), owner(address));
+        let is_allowed = settings.allows(address);
+        let key = owner(address);
         let mut tally = self.0.lock();
         let own = tally.by_address.get(&key).copied().unwrap_or(0);
         if !is_allowed {
@@ -88,7 +89,8 @@ mod tests {
             connections_per_address_max: 1,
             ..EdgeSettings::default()
         };
-        let (admissions, mut open) = (Admissions::default(), Vec::new());
+        let admissions = Admissions::default();
+        let mut open = Vec::new();
         for (address, is_accepted) in [
             ("192.0.2.7", false),
             ("198.51.100.1", false),

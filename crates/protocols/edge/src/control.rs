@@ -152,7 +152,8 @@ impl Edges {
     /// Agrees on new keys with the Edge, and returns the command that stores them.
     async fn new_keys(&self, edge: &Edge, row: &Integration, entitlement: Entitlement) -> Result<Command, EdgeError> {
         let (identity, pem) = new_identity()?;
-        let (takes_over, is_successor) = (entitlement != Entitlement::Owner, entitlement == Entitlement::Successor);
+        let takes_over = entitlement != Entitlement::Owner;
+        let is_successor = entitlement == Entitlement::Successor;
         let intent = Intent::Renew { owner: identity.fingerprint(), takes_over, is_successor };
         let (_, welcome) = self.connect(&edge.endpoint, intent).await?;
         let fingerprint = welcome.renewed.ok_or_else(|| unusable("the Edge did not send a new key"))?.to_string();
@@ -165,7 +166,8 @@ impl Edges {
             settings: serde_json::to_string(&settings).map_err(unusable)?,
             ..row.clone()
         };
-        let (name, expected_version) = (edge.name.clone(), Some(edge.version));
+        let name = edge.name.clone();
+        let expected_version = Some(edge.version);
         Ok(Command::Integrations(PutIntegration { name, integration, expected_version, now_ms: now_ms() }))
     }
 }

@@ -88,7 +88,8 @@ mod tests {
 
     #[test]
     fn an_older_list_applies_only_when_no_node_has_a_newer_one() {
-        let (mut list, start) = (Destinations::default(), Instant::now());
+        let mut list = Destinations::default();
+        let start = Instant::now();
         // Each list allows the port that equals its digest.
         for (second, index, digest, in_force) in
             [(0, 5, 1, 1), (1, 7, 2, 2), (2, 6, 1, 2), (50, 9, 2, 2), (100, 8, 3, 2), (111, 8, 3, 3)]

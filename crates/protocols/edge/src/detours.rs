@@ -75,7 +75,8 @@ mod tests {
 
     #[test]
     fn an_edge_comes_last_for_the_server_that_it_has_failed_to_reach() {
-        let (mut detours, now) = (Detours::default(), Instant::now());
+        let mut detours = Detours::default();
+        let now = Instant::now();
         detours.note_failure("a", BANK, ServerPort::Listed(22), "no response", now);
         assert_eq!(order(&detours, BANK, 22, now), ["b", "c", "a"]);
         assert_eq!(order(&detours, BANK, 443, now), ["a", "b", "c"]);
@@ -91,7 +92,8 @@ mod tests {
 
     #[test]
     fn a_failed_data_connection_moves_the_next_login_to_another_edge() {
-        let (mut detours, start) = (Detours::default(), Instant::now());
+        let mut detours = Detours::default();
+        let start = Instant::now();
         for (second, edge, expected) in
             [(0, "a", ["b", "c", "a"]), (1, "c", ["b", "a", "c"]), (2, "b", ["a", "c", "b"])]
         {

@@ -62,8 +62,10 @@ impl EdgeDialler for Edges {
 impl Edges {
     /// Edges that have stopped reporting to this node come last, after those that have failed to reach the server. All are still tried.
     fn ordered<'a>(&self, edges: &'a [String], host: &str, port: u16) -> Vec<&'a str> {
-        let (mut ordered, now) = (edges.iter().map(String::as_str).collect::<Vec<_>>(), Instant::now());
-        let (reports, detours) = (self.reports.lock(), self.detours.lock());
+        let mut ordered = edges.iter().map(String::as_str).collect::<Vec<_>>();
+        let now = Instant::now();
+        let reports = self.reports.lock();
+        let detours = self.detours.lock();
         ordered.sort_by_key(|edge| {
             (!reports.keys().any(|name| name.as_str() == *edge), detours.last_failure(edge, host, port, now))
         });
@@ -77,7 +79,9 @@ impl Edges {
         target: DialTarget<'_>,
         limit: Duration,
     ) -> io::Result<(TcpStream, EdgePath)> {
-        let (deadline, mut failures, mut bypassed) = (Instant::now() + limit, Vec::new(), Vec::new());
+        let deadline = Instant::now() + limit;
+        let mut failures = Vec::new();
+        let mut bypassed = Vec::new();
         while let Some((edge, tunnel)) = self.greet(&mut left, &mut failures, deadline).await {
             let share = deadline.saturating_duration_since(Instant::now()) / (left.len() as u32 + 1);
             // The Edge gives up earlier than the node, so that its reason arrives.
@@ -115,7 +119,8 @@ impl Edges {
         failures: &mut Vec<String>,
         deadline: Instant,
     ) -> Option<(&'a str, Tunnel)> {
-        let (mut greetings, mut waiting) = (FuturesUnordered::new(), left.clone().into_iter());
+        let mut greetings = FuturesUnordered::new();
+        let mut waiting = left.clone().into_iter();
         loop {
             // Each failure, and each pause without an answer, adds the next Edge.
             if let Some(edge) = waiting.next() {
@@ -141,7 +146,8 @@ impl Edges {
         target: DialTarget<'_>,
         limit: Duration,
     ) -> io::Result<(TcpStream, IpAddr)> {
-        let (view, DialTarget { host, port, control_address }) = (self.log.view(), target);
+        let view = self.log.view();
+        let DialTarget { host, port, control_address } = target;
         let list = ListVersion { index: view.index, digest: view.state.integrations.digest() };
         let timeout_ms = u32::try_from(limit.as_millis()).unwrap_or(u32::MAX);
         send(&mut tunnel, &DialRequest { host: host.to_owned(), port, control_address, timeout_ms, list }).await?;

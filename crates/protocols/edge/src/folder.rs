@@ -295,7 +295,8 @@ mod tests {
         let [old, new, stranger] = [b"1", b"2", b"3"].map(|der| Fingerprint::of(der));
         let edge = || Folder::open(folder.path()).unwrap();
         let named = |id: &str| NodeCluster { id: id.to_owned(), has_inherited_key: false, is_always_named: false };
-        let (first, second) = (named("a"), named("b"));
+        let first = named("a");
+        let second = named("b");
         let copy = NodeCluster { has_inherited_key: true, ..named("b") };
         let refused =
             |key| [None, Some(&first), Some(&second), Some(&copy)].map(|of| edge().is_of_second_cluster(key, of));

@@ -58,7 +58,8 @@ impl ReadyConnections {
         for service in services {
             self.waiting(service).notify_one();
         }
-        let (mut pings, mut heard) = (interval(PING_EVERY), Instant::now());
+        let mut pings = interval(PING_EVERY);
+        let mut heard = Instant::now();
         let partner = loop {
             tokio::select! {
                 partner = &mut claimed => break partner.ok(),
@@ -174,7 +175,8 @@ mod tests {
     #[test]
     fn a_ready_connection_is_never_overlooked() {
         let shared = ReadyConnections::default();
-        let (begin, end) = (Barrier::new(2), Barrier::new(2));
+        let begin = Barrier::new(2);
+        let end = Barrier::new(2);
         let rounds = 0..50_000;
         let overlooked = std::thread::scope(|scope| {
             scope.spawn(|| {

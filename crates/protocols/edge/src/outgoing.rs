@@ -105,7 +105,9 @@ impl Outgoing {
 
     /// A data connection may go only to an address at which the relay itself has reached the host.
     fn admit(&self, request: &DialRequest, connections_max: u32) -> Result<OutgoingGuard<'_>, OutgoingError> {
-        let (mut state, host, port) = (self.state.lock(), request.host.as_str(), request.port);
+        let mut state = self.state.lock();
+        let host = request.host.as_str();
+        let port = request.port;
         let refusal = match request.control_address {
             None if !state.destinations.allows(host, port) => Some(OutgoingError::Unlisted),
             Some(_) if !state.destinations.allows_data(host, port) => Some(OutgoingError::NoPassivePort),
@@ -207,8 +209,10 @@ mod tests {
 
     #[test]
     fn a_data_connection_needs_an_open_control_connection_to_the_same_address() {
-        let (outgoing, list) = (Outgoing::default(), ListVersion { index: 1, digest: 1 });
-        let (host, data_ports) = ("bank.example".to_owned(), Some((50_000..=50_100).into()));
+        let outgoing = Outgoing::default();
+        let list = ListVersion { index: 1, digest: 1 };
+        let host = "bank.example".to_owned();
+        let data_ports = Some((50_000..=50_100).into());
         let listed = vec![EdgeDestination { host: host.clone(), port: 21, data_ports }];
         outgoing.state.lock().destinations.replace(list, listed, Instant::now());
         let request =

@@ -65,7 +65,8 @@ pub(crate) async fn serve(shared: &Shared, mut stream: NodeStream, client: IpAdd
             return send(&mut stream, &PassiveAnswer::Failed { reason: error.to_string() }).await;
         }
     };
-    let (address, port) = (public_address.map_or(local, IpAddr::V4), listener.local_addr()?.port());
+    let address = public_address.map_or(local, IpAddr::V4);
+    let port = listener.local_addr()?.port();
     send(&mut stream, &PassiveAnswer::Opened { address, port }).await?;
     timeout(SILENCE, expect_byte(&mut stream, TAKEN)).await??;
     let (mut node, _) = stream.into_inner();
@@ -122,7 +123,8 @@ mod tests {
         let error = open(address.ip(), Some((address.port()..=address.port()).into())).unwrap_err();
         assert_eq!(error.to_string(), "all ports for transfers are in use");
 
-        let (_stranger, socket) = (TcpStream::connect(address).await.unwrap(), TcpSocket::new_v4().unwrap());
+        let _stranger = TcpStream::connect(address).await.unwrap();
+        let socket = TcpSocket::new_v4().unwrap();
         let client = IpAddr::V4(Ipv4Addr::new(127, 0, 0, 9));
         socket.bind(SocketAddr::new(client, 0)).unwrap();
         let own = socket.connect(address).await.unwrap();

@@ -22,7 +22,8 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// Opens and closes the ports. Never returns.
 pub(crate) async fn keep(shared: Arc<Shared>) {
-    let (mut served, mut settings) = (shared.ready.is_served.subscribe(), shared.settings.subscribe());
+    let mut served = shared.ready.is_served.subscribe();
+    let mut settings = shared.settings.subscribe();
     // Each port closes when its entry is dropped.
     let mut open: BTreeMap<(IpAddr, EdgePort), JoinSet<()>> = BTreeMap::new();
     loop {
@@ -106,7 +107,8 @@ async fn serve(shared: &Shared, partner: &TcpStream, assignment: Assignment) {
 
 /// Relays a partner's connection until it ends, its address is no longer allowed, or its cluster has lost the Edge.
 pub(crate) async fn forward(shared: &Shared, partner: &TcpStream, node: &TcpStream, client: SocketAddr) {
-    let (mut settings, mut taken_over) = (shared.settings.subscribe(), shared.taken_over.subscribe());
+    let mut settings = shared.settings.subscribe();
+    let mut taken_over = shared.taken_over.subscribe();
     tokio::select! {
         () = shared.pipes.join(partner, node) => {}
         _ = taken_over.changed() => tracing::info!(%client, "closed a connection because another cluster has taken over"),

@@ -25,7 +25,9 @@ fn printable(name: &str) -> String {
 impl SecondClusters {
     /// Logs only the first of a series of attempts.
     pub(crate) fn note(&self, id: Option<&str>, node: &str, address: IpAddr, now: Instant) {
-        let (mut all, id, node) = (self.0.lock(), id.map(printable), printable(node));
+        let mut all = self.0.lock();
+        let id = id.map(printable);
+        let node = printable(node);
         all.retain(|_, (_, at)| now.duration_since(*at) < REPORTED_FOR);
         if let Some((_, at)) = all.get_mut(&id) {
             *at = now;
@@ -58,7 +60,8 @@ mod tests {
 
     #[test]
     fn a_refused_cluster_is_reported_while_it_keeps_dialling() {
-        let (clusters, start) = (SecondClusters::default(), Instant::now());
+        let clusters = SecondClusters::default();
+        let start = Instant::now();
         let at = |second| start + Duration::from_secs(second);
         for second in [0, 50] {
             clusters.note(Some("b"), "ft\n1", [192, 0, 2, 1].into(), at(second));

@@ -306,7 +306,8 @@ mod tests {
     fn older_settings_apply_only_when_no_node_has_newer_ones() {
         let folder = tempfile::tempdir().unwrap();
         Folder::init(folder.path(), "127.0.0.1:1".parse().unwrap()).unwrap();
-        let (shared, start) = (Shared::new(Folder::open(folder.path()).unwrap()), Instant::now());
+        let shared = Shared::new(Folder::open(folder.path()).unwrap());
+        let start = Instant::now();
         for (second, version, in_force) in [(0, 5, 5), (1, 7, 7), (2, 5, 7), (50, 7, 7), (100, 5, 7), (111, 5, 5)] {
             let settings = EdgeSettings { connections_max: version, ..EdgeSettings::default() };
             shared.confirm(version.into(), &settings, start + Duration::from_secs(second));

@@ -35,7 +35,8 @@ impl Pipes {
 
     /// Relays both directions. The node decides when a connection is over, so a partner cannot keep it half open.
     pub(crate) async fn join(&self, partner: &TcpStream, node: &TcpStream) {
-        let (inwards, outwards) = (self.forward(partner, node), self.forward(node, partner));
+        let inwards = self.forward(partner, node);
+        let outwards = self.forward(node, partner);
         tokio::pin!(inwards, outwards);
         tokio::select! {
             ended = &mut inwards => {
@@ -96,7 +97,8 @@ impl Pipes {
 
 async fn copy_some(from: &TcpStream, to: &TcpStream) -> io::Result<usize> {
     let mut buffer = Vec::with_capacity(BUFFER_BYTES);
-    let (length, mut sent) = (from.try_read_buf(&mut buffer)?, 0);
+    let length = from.try_read_buf(&mut buffer)?;
+    let mut sent = 0;
     while sent < length {
         sent += to.async_io(Interest::WRITABLE, || Ok(rustix::io::write(to, &buffer[sent..])?)).await?;
     }
@@ -120,8 +122,10 @@ mod tests {
     async fn a_response_arrives_after_a_half_close_with_and_without_pipes() {
         let sent: Vec<u8> = (0..5_000_000_u32).map(|at| (at % 251) as u8).collect();
         for pipes in [Pipes::new(0), Pipes::new(1)] {
-            let ((mut partner, outer), (inner, mut node)) = (pair().await, pair().await);
-            let (mut request, mut answer) = (Vec::new(), Vec::new());
+            let (mut partner, outer) = pair().await;
+            let (inner, mut node) = pair().await;
+            let mut request = Vec::new();
+            let mut answer = Vec::new();
             let asking = async {
                 partner.write_all(&sent).await.unwrap();
                 partner.shutdown().await.unwrap();
@@ -139,7 +143,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_pipe_with_leftover_bytes_is_not_reused() {
-        let ((mut partner, outer), (mut inner, _node)) = (pair().await, pair().await);
+        let (mut partner, outer) = pair().await;
+        let (mut inner, _node) = pair().await;
         partner.write_all(b"private").await.unwrap();
         inner.shutdown().await.unwrap();
         let pipes = Pipes::new(1);

@@ -35,7 +35,8 @@ impl Edges {
     /// Warnings about connected Edges: a refused second cluster, FTPS ports that this node cannot serve, a needed upgrade, and a server
     /// that only other Edges reach.
     pub fn warnings(&self) -> Vec<(IntegrationName, String)> {
-        let (state, mut warnings) = (self.log.view().state, Vec::new());
+        let state = self.log.view().state;
+        let mut warnings = Vec::new();
         for (name, report) in self.reports.lock().iter() {
             let unserved = state.integrations.get(name).and_then(|row| self.unserved_port(row));
             let is_too_old = report.revision == 0 && !(self.destinations)(&state, name.as_str()).is_empty();

@@ -160,7 +160,8 @@ impl Edges {
         is_serving: Arc<dyn Fn() -> bool + Send + Sync>,
         destinations: DestinationsOfEdge,
     ) -> Self {
-        let (running, health) = (Mutex::default(), HealthOfAll::default());
+        let running = Mutex::default();
+        let health = HealthOfAll::default();
         Self {
             log,
             secrets,
@@ -200,7 +201,8 @@ impl Edges {
     /// Connects with the Edge's current address and keys.
     pub(crate) async fn connect_by_name(&self, name: &str, intent: Intent) -> Result<Tunnel, EdgeError> {
         let edge = {
-            let (state, name) = (self.log.view().state, IntegrationName::parse(name).map_err(|_| EdgeError::Unknown)?);
+            let state = self.log.view().state;
+            let name = IntegrationName::parse(name).map_err(|_| EdgeError::Unknown)?;
             let row = state.integrations.get(&name).filter(|row| row.kind == KIND).ok_or(EdgeError::Unknown)?;
             self.edge(&name, row)?
         };
@@ -299,7 +301,9 @@ impl Edges {
     async fn keep_ready(self: &Arc<Self>, edge: &Arc<Edge>, stop: &CancellationToken) {
         let places = Arc::new(Semaphore::new(READY));
         while let Ok(place) = Arc::clone(&places).acquire_owned().await {
-            let (edges, edge, stop) = (Arc::clone(self), Arc::clone(edge), stop.clone());
+            let edges = Arc::clone(self);
+            let edge = Arc::clone(edge);
+            let stop = stop.clone();
             // The task ends once the partner has been passed to one of this node's ports.
             tokio::spawn(async move {
                 if let Err(error) = edges.take_partner(&edge, &stop).await {
@@ -319,7 +323,8 @@ impl Edges {
         let Some(assignment) = stop.run_until_cancelled(next_assignment(&mut stream)).await else { return Ok(()) };
         let Assignment { service, client, local } = assignment?;
         let data_ports: Option<Arc<dyn EdgeDataPorts>> = if service.is_ftps() {
-            let (edges, local) = (Arc::clone(self), local.ok_or(io::ErrorKind::InvalidData)?);
+            let edges = Arc::clone(self);
+            let local = local.ok_or(io::ErrorKind::InvalidData)?;
             Some(Arc::new(SessionPorts { edges, edge: edge.name.clone(), client: client.ip(), local }))
         } else {
             None

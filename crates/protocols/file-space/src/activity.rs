@@ -108,7 +108,8 @@ impl UnreportedActivity {
 
     /// Removes and returns the oldest rows that fit into one proposal.
     fn take(&mut self) -> Vec<Activity> {
-        let (mut rows, mut bytes) = (Vec::new(), 0);
+        let mut rows = Vec::new();
+        let mut bytes = 0;
         while rows.len() < PROPOSED_MAX
             && bytes < PROPOSED_BYTES_MAX
             && let Some(row) = self.rows.pop_front()
@@ -141,7 +142,8 @@ impl UnreportedActivity {
 impl Recorder {
     /// Must be called on a tokio runtime.
     pub fn new(log: Arc<dyn ReplicatedLog>) -> Arc<Self> {
-        let (pending, logins) = (Mutex::default(), Mutex::default());
+        let pending = Mutex::default();
+        let logins = Mutex::default();
         let refusals = RefusalLog::new(Arc::clone(&log));
         Arc::new(Self { log, runtime: Handle::current(), pending, logins, refusals })
     }
@@ -184,7 +186,8 @@ impl Recorder {
         let attempt = refusal(Some(account.as_str()), client, "no one-time code followed the password");
         let last_step =
             |state: &State, account: &AccountName| state.partners.second_factor(account).map(|row| row.last_step);
-        let (before, account) = (last_step(state, account), account.clone());
+        let before = last_step(state, account);
+        let account = account.clone();
         self.refusals.record_unless_code_follows(attempt, move |state| last_step(state, &account) != before);
     }
 
@@ -196,7 +199,8 @@ impl Recorder {
 
     /// Records a refused upload.
     pub fn upload_failed(self: &Arc<Self>, caller: &Caller, path: &str, problem: &Problem) {
-        let (failure, target) = (Some(problem.detail().to_owned()), Some(problem.code().code.to_owned()));
+        let failure = Some(problem.detail().to_owned());
+        let target = Some(problem.code().code.to_owned());
         self.note(Activity { failure, target, ..action(ActivityKind::Upload, caller, path) });
     }
 
@@ -365,10 +369,12 @@ mod tests {
 
     #[test]
     fn a_flood_is_split_into_small_commands_and_leaves_room_for_other_accounts() {
-        let (mut pending, long) = (UnreportedActivity::default(), download("ann", &"x".repeat(4096)));
+        let mut pending = UnreportedActivity::default();
+        let long = download("ann", &"x".repeat(4096));
         (0..10_000).for_each(|_| pending.add(long.clone()));
         pending.add(download("bob", "probe.txt"));
-        let (waiting, refused) = (pending.rows.len(), pending.take());
+        let waiting = pending.rows.len();
+        let refused = pending.take();
         pending.put_back(refused);
         assert!(pending.bytes <= PENDING_BYTES_MAX);
         assert_eq!(pending.dropped, [(long.account, 10_001 - waiting as u64)].into());

@@ -110,7 +110,8 @@ fn slot_limit(partners: &Partners, state: &State) -> SlotLimit {
 }
 
 pub fn slot(partners: &Partners, state: &State, account: &AccountName) -> Result<UploadSlot, Problem> {
-    let (limit, presence) = (slot_limit(partners, state), partners.enter(state, account)?);
+    let limit = slot_limit(partners, state);
+    let presence = partners.enter(state, account)?;
     let slot = partners.uploads.enter(account, limit).ok_or_else(|| shed(partners, account, limit))?;
     Ok(UploadSlot::new(partners, slot, Some(presence)))
 }

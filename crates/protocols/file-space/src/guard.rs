@@ -133,7 +133,9 @@ mod tests {
 
     #[test]
     fn checks_in_progress_count_as_failures_until_they_succeed() {
-        let (mut attempts, ann, now) = (attempts(3), of("ann", "192.0.2.1"), Instant::now());
+        let mut attempts = attempts(3);
+        let ann = of("ann", "192.0.2.1");
+        let now = Instant::now();
         let begin = |attempts: &mut Attempts| match attempts.begin(&ann, now) {
             Admission::Admitted => "admitted",
             Admission::Undecided(_) => "undecided",
@@ -155,7 +157,8 @@ mod tests {
 
     #[test]
     fn other_accounts_and_addresses_are_not_affected() {
-        let (mut attempts, now) = (attempts(1), Instant::now());
+        let mut attempts = attempts(1);
+        let now = Instant::now();
         for (key, is_checked) in [
             (of("ann", "2001:db8::1"), true),
             // An address in the same /64.
@@ -179,7 +182,8 @@ mod tests {
         let guard = Guard::new(1, Duration::from_secs(600));
         let enter = || Box::pin(guard.enter(Some("ann"), IpAddr::from([192, 0, 2, 1])));
         let first = enter().await.unwrap();
-        let (mut second, mut third) = (enter(), enter());
+        let mut second = enter();
+        let mut third = enter();
         assert!(poll!(&mut second).is_pending() && poll!(&mut third).is_pending());
         // The password was right, or the client has disconnected.
         drop(first);

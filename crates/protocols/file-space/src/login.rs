@@ -144,7 +144,8 @@ impl Drop for CredentialCheck<'_> {
         partners.activity.refused_as(Some(name), client, reason, None);
         add(&partners.counters.logins_failed, 1);
         let account = if AccountName::parse(name).is_ok() { name } else { "(not a name)" };
-        let (address, protocol) = (client.address, client.protocol.name());
+        let address = client.address;
+        let protocol = client.protocol.name();
         tracing::info!(account, %address, protocol, reason, "wrong name or password");
     }
 }
@@ -201,7 +202,8 @@ async fn find(
         && let Learned::No(reason) =
             old_server::learn(partners, name, &credentials.password, check.client.address).await?
     {
-        (check.attempt.is_wrong, check.reason) = (true, reason);
+        check.attempt.is_wrong = true;
+        check.reason = reason;
         return Err(refused());
     }
     let matching = matching(partners, credentials, account, check.client, &mut check.attempt).await?;
@@ -248,7 +250,8 @@ async fn by_directory(
             return Err(Problem::new(&codes::DIRECTORY_UNAVAILABLE, reason).retry_after_s(RETRY_AFTER_S));
         }
         DirectoryVerdict::Wrong => {
-            (check.attempt.is_wrong, check.reason) = (true, REFUSED_BY_DIRECTORY);
+            check.attempt.is_wrong = true;
+            check.reason = REFUSED_BY_DIRECTORY;
             return Err(refused());
         }
     };

@@ -122,7 +122,8 @@ pub(crate) async fn learn(
     address: IpAddr,
 ) -> Result<Learned, Problem> {
     let Some(old_servers) = &partners.old_servers else { return Ok(Learned::Maybe) };
-    let (tag, deadline) = (tag_of(partners, name, password), Instant::now() + WAIT);
+    let tag = tag_of(partners, name, password);
+    let deadline = Instant::now() + WAIT;
     let address_tag = tag_of(partners, name, &network_of(address));
     loop {
         let state = partners.latest_or_refuse().await?;
@@ -184,7 +185,9 @@ async fn note_obstacle(
     if noted.is_some_and(|noted| noted.chars().take(COMPARED_CHARACTERS).eq(reason.chars().take(COMPARED_CHARACTERS))) {
         return;
     }
-    let (login, id, answer) = (login.clone(), new_id() as u64, OldServerAnswer::NotAsked(reason));
+    let login = login.clone();
+    let id = new_id() as u64;
+    let answer = OldServerAnswer::NotAsked(reason);
     let begin = BeginPasswordTrial { login: login.clone(), id, tag, limit, now_ms: now_ms() };
     for command in [begin, EndPasswordTrial { login, id, answer, now_ms: now_ms() }] {
         if let Err(error) = propose(log, Command::Migration(command)).await {

@@ -78,8 +78,10 @@ pub struct Port {
 
 impl Port {
     pub fn new(config: PortConfig, counters: Arc<ConnectionCounters>) -> Self {
-        let (tasks, connections) = (TaskTracker::new(), TaskTracker::new());
-        let (draining, cut) = (CancellationToken::new(), CancellationToken::new());
+        let tasks = TaskTracker::new();
+        let connections = TaskTracker::new();
+        let draining = CancellationToken::new();
+        let cut = CancellationToken::new();
         Self { tasks, draining, cut, connections, room: WaitingRoom::default(), config: Arc::new(config), counters }
     }
 
@@ -89,7 +91,8 @@ impl Port {
         S: Fn(TcpStream, SocketAddr) -> F + Clone + Send + Sync + 'static,
         F: Future<Output = ()> + Send + 'static,
     {
-        let (port, listener) = (self.clone(), Arc::new(listener));
+        let port = self.clone();
+        let listener = Arc::new(listener);
         let accepting = self.config.loops.keep(name, move || port.clone().accept(Arc::clone(&listener), serve.clone()));
         tokio::spawn(self.draining.clone().run_until_cancelled_owned(accepting));
     }

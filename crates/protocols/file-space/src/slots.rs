@@ -117,7 +117,8 @@ mod tests {
 
     #[test]
     fn an_account_gets_at_most_half_of_the_slots() {
-        let (slots, limit) = (Slots::default(), SlotLimit::from(3));
+        let slots = Slots::default();
+        let limit = SlotLimit::from(3);
         let [ann, bob, eve] = ["ann", "bob", "eve"].map(|name| AccountName::parse(name).unwrap());
         let first = slots.enter(&ann, limit).unwrap();
         let _second = slots.enter(&ann, limit).unwrap();

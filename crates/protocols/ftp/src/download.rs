@@ -28,8 +28,10 @@ impl Download {
     }
 
     async fn send_all(&self, mut data: DataConnection) -> Reply {
-        let (Self { permit, record, .. }, offset) = (self, self.offset);
-        let (caller, partners) = (permit.caller(), &permit.caller().partners);
+        let Self { permit, record, .. } = self;
+        let offset = self.offset;
+        let caller = permit.caller();
+        let partners = &permit.caller().partners;
         let length = record.length - offset;
         let mut delivery = TrackedDownload::new(caller, permit.path(), length, record);
         if length > 0 {

@@ -20,7 +20,8 @@ pub struct FuzzedCommand {
 
 /// Reads the commands of a control connection, and quotes each one in a reply. For tests.
 pub async fn read_commands(stream: impl AsyncRead + AsyncWrite + Send + Sync + Unpin + 'static) -> Vec<FuzzedCommand> {
-    let (mut control, mut commands) = (Control::new(Box::new(stream)), Vec::new());
+    let mut control = Control::new(Box::new(stream));
+    let mut commands = Vec::new();
     while let Ok(Some(line)) = control.line().await {
         let command = Command::parse(&line);
         let text = command.text();

@@ -216,7 +216,8 @@ impl Session {
         if command.text().eq_ignore_ascii_case("ALL") {
             return Ok(Reply::new(200, "only EPSV is accepted from now on"));
         }
-        let (config, local) = (&self.shared.config, self.local.ip());
+        let config = &self.shared.config;
+        let local = self.local.ip();
         let failed = |error: std::io::Error| Reply::new(425, format!("cannot open a port for the transfer: {error}"));
         let (address, passive) = if let Some(edge) = &self.edge {
             let opened = edge.open().await.map_err(failed)?;
@@ -267,9 +268,12 @@ impl Session {
     where
         F: Future<Output = Reply> + Send,
     {
-        let (shared, client, is_secure) = (Arc::clone(&self.shared), self.client.ip(), self.is_secure);
+        let shared = Arc::clone(&self.shared);
+        let client = self.client.ip();
+        let is_secure = self.is_secure;
         let abort = CancellationToken::new();
-        let (aborted, (in_progress, handshake)) = (abort.clone(), tokio::sync::oneshot::channel());
+        let aborted = abort.clone();
+        let (in_progress, handshake) = tokio::sync::oneshot::channel();
         let task = self.shared.port.tasks.spawn(async move {
             let missing = |error| Reply::new(425, format!("there is no data connection: {error}"));
             let data = tokio::select! {

@@ -103,7 +103,8 @@ impl Lines {
                 (!page.is_empty()).then_some(page)
             }
         };
-        let (prefix, now_ms) = (if self.form == Form::Names { self.prefix.as_str() } else { "" }, now_ms());
+        let prefix = if self.form == Form::Names { self.prefix.as_str() } else { "" };
+        let now_ms = now_ms();
         let write = |(name, attributes): (String, Attributes)| {
             line(self.form, &self.owner, &format!("{prefix}{name}"), attributes, now_ms)
         };
@@ -140,7 +141,8 @@ impl Session {
 
     /// A listing on the control connection.
     pub(crate) async fn status(&self, partner: &Partner, command: &Command) -> Result<Reply, Reply> {
-        let (mut lines, mut body) = (self.lines(partner, command).await?, vec!["Status:".to_owned()]);
+        let mut lines = self.lines(partner, command).await?;
+        let mut body = vec!["Status:".to_owned()];
         while let Some(page) = lines.next_page()? {
             body.extend(page);
             if body.len() > STATUS_LINES_MAX + 1 {

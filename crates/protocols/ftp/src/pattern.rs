@@ -33,7 +33,9 @@ impl Pattern {
         if text.len() > PATTERN_BYTES_MAX {
             return Err(PatternTooLong);
         }
-        let (mut pieces, mut rest, mut has_wildcard) = (Vec::new(), text, false);
+        let mut pieces = Vec::new();
+        let mut rest = text;
+        let mut has_wildcard = false;
         while let Some(first) = rest.chars().next() {
             rest = &rest[first.len_utf8()..];
             let wildcard = match (first, rest.split_once('}')) {
@@ -60,7 +62,8 @@ impl Pattern {
             return false;
         }
         // The positions at which the pieces so far can end, in ascending order.
-        let (mut ends, mut next) = (vec![0], Vec::new());
+        let mut ends = vec![0];
+        let mut next = Vec::new();
         for piece in &self.pieces {
             let Some(&first) = ends.first() else { return false };
             match piece {

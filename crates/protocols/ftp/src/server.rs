@@ -74,12 +74,14 @@ impl Ftp {
         mut tls: rustls::ServerConfig,
         dependencies: Dependencies,
     ) -> Result<Self, StartError> {
-        let (explicit, implicit) = (listen(config.listen)?, config.implicit_listen.map(listen).transpose()?);
+        let explicit = listen(config.listen)?;
+        let implicit = config.implicit_listen.map(listen).transpose()?;
         // Clients prove that a data connection is theirs by resuming the control connection's TLS session.
         tls.ticketer = rustls::crypto::ring::Ticketer::new()?;
         let Dependencies { partners, metrics } = dependencies;
         let port = Port::new(config.port.clone(), Arc::clone(&metrics.connections));
-        let (data_tls, control_tls) = (TlsAcceptor::from(data_config(&tls)), TlsAcceptor::from(Arc::new(tls)));
+        let data_tls = TlsAcceptor::from(data_config(&tls));
+        let control_tls = TlsAcceptor::from(Arc::new(tls));
         let shared = Arc::new(Shared { partners, metrics, config, control_tls, data_tls, port });
         for (name, listener, is_implicit) in [("ftps", Some(explicit), false), ("ftps implicit", implicit, true)] {
             let Some(listener) = listener else { continue };

@@ -246,7 +246,8 @@ impl Session {
         let stream = stream.map_err(late)??;
         self.program.algorithms = tls_algorithms(stream.get_ref().1);
         self.control = Control::new(Box::new(stream));
-        (self.is_secure, self.user) = (true, None);
+        self.is_secure = true;
+        self.user = None;
         Ok(false)
     }
 
@@ -291,7 +292,8 @@ impl Session {
     }
 
     async fn enter(&mut self, credentials: &BasicCredentials) -> Result<(), Problem> {
-        let (partners, client) = (&self.shared.partners, self.who());
+        let partners = &self.shared.partners;
+        let client = self.who();
         let (login, state) = check_password(partners, credentials, client).await?;
         if partners::asks_for_code(&state, &login, client.protocol) {
             partners.activity.refused(&login, client, "a one-time code is needed");

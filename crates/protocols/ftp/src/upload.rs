@@ -33,8 +33,10 @@ const NO_TLS_SHUTDOWN: &str = "TLS was not shut down and the size was not confir
 
 impl Session {
     pub(crate) async fn receive_file(&mut self, partner: &Arc<Partner>, command: &Command) -> Result<Reply, Reply> {
-        let (offset, announced) = (std::mem::take(&mut self.offset), self.announced.take());
-        let (is_append, is_exclusive) = (command.verb == "APPE", command.verb == "STOU");
+        let offset = std::mem::take(&mut self.offset);
+        let announced = self.announced.take();
+        let is_append = command.verb == "APPE";
+        let is_exclusive = command.verb == "STOU";
         if is_exclusive && offset > 0 {
             return Err(Reply::new(554, "STOU creates a new file and cannot follow REST"));
         }
@@ -45,7 +47,8 @@ impl Session {
         self.check_port()?;
         let has_offset = self.follows_rest && command.verb == "STOR";
         self.sends_blocks |= has_offset && offset == 0 && !self.knows_features;
-        let (is_truncate, is_block) = (!is_append && offset == 0, has_offset && self.sends_blocks);
+        let is_truncate = !is_append && offset == 0;
+        let is_block = has_offset && self.sends_blocks;
         let mode = Mode { is_append, is_truncate, is_exclusive, is_block, offset, ..Mode::default() };
         let mut upload = partner.begin_upload(&path, mode).await?;
         let bytes_before = match upload.start_at(offset).await {
@@ -62,7 +65,8 @@ impl Session {
         let partners = &partner.partners;
         // Behind an Edge, a broken connection cannot be told from one that the client has closed.
         let is_lenient = self.edge.is_none() && partners.parameters(upload.permit().state()).ftps_accepts_unclear_end();
-        let (passive, counters) = (self.take_port()?, Arc::clone(&partners.counters));
+        let passive = self.take_port()?;
+        let counters = Arc::clone(&partners.counters);
         add(&self.shared.metrics.uploads, 1);
         // The format from RFC 1123, 4.1.2.9.
         let unique = is_exclusive.then(|| format!("FILE: {}", String::from_utf8_lossy(&name)));
@@ -74,9 +78,13 @@ impl Session {
                     Ok(data) => data,
                     Err(reply) => return upload.break_off(None).await.map_or_else(Reply::from, |_| reply),
                 };
-                let (stop, live_attributes, began) = (upload.stop(), upload.live_attributes(), Instant::now());
+                let stop = upload.stop();
+                let live_attributes = upload.live_attributes();
+                let began = Instant::now();
                 let is_complete = Completeness { announced, is_lenient };
-                let (ready, held, end) = (None, None, None);
+                let ready = None;
+                let held = None;
+                let end = None;
                 let source =
                     UploadSource { data, abort, stop, ready, held, live_attributes, counters, end, is_complete, began };
                 match source.store(&mut upload).await {

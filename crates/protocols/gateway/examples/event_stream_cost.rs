@@ -139,7 +139,8 @@ async fn client(address: std::net::SocketAddr, roots: rustls::RootCertStore, eve
     let room = Arc::new(Semaphore::new(WINDOW));
     let answers = Arc::clone(&room);
     let reading = async move {
-        let (mut piece, mut count) = (vec![0; 64 << 10], 0);
+        let mut piece = vec![0; 64 << 10];
+        let mut count = 0;
         while count < EVENTS {
             let length = down.read(&mut piece).await?;
             anyhow::ensure!(length > 0, "the stream ended after {count} answers");
@@ -215,7 +216,9 @@ async fn main() -> Result<()> {
     let mut roots = rustls::RootCertStore::empty();
     roots.add(pair.cert.der().clone())?;
     for events_a_chunk in [1, 16, 64] {
-        let (before, proposals, begin) = (threads()?, log.proposals.load(Ordering::Relaxed), Instant::now());
+        let before = threads()?;
+        let proposals = log.proposals.load(Ordering::Relaxed);
+        let begin = Instant::now();
         let roots = roots.clone();
         let client = std::thread::Builder::new().name("client".to_owned()).spawn(move || -> Result<()> {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;

@@ -50,9 +50,12 @@ pub(crate) fn observe(log: &Arc<dyn ReplicatedLog>, standby: &Standby, loops: &L
     drop(state);
     let stop = CancellationToken::new();
     let stopped = stop.clone().cancelled_owned();
-    let (log, stands_by) = (Arc::clone(log), Arc::clone(standby));
+    let log = Arc::clone(log);
+    let stands_by = Arc::clone(standby);
     let observing = loops.keep("gateway-observer", move || {
-        let (log, standby, senders) = (Arc::clone(&log), Arc::clone(&stands_by), Arc::clone(&senders));
+        let log = Arc::clone(&log);
+        let standby = Arc::clone(&stands_by);
+        let senders = Arc::clone(&senders);
         async move {
             // Subscribe before reading the state, so that no change is missed.
             let mut changes = log.changes();

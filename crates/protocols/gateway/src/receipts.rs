@@ -130,7 +130,8 @@ pub(crate) async fn search<T: Send + 'static>(
     work: impl FnOnce(Records<'_>, &Reader) -> T + Send + 'static,
 ) -> Result<(T, Slot), Problem> {
     let slot = context.large_requests.enter(&caller.account).await?;
-    let (state, reader) = (latest(context, caller).await?, Reader::Partner(caller.login.clone()));
+    let state = latest(context, caller).await?;
+    let reader = Reader::Partner(caller.login.clone());
     let history = context.history.clone();
     Ok((context.large_requests.run(move || work(Records { state: &state, history: &history }, &reader)).await?, slot))
 }

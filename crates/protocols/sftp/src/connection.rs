@@ -178,11 +178,13 @@ impl Connection {
             Ok(logged_in) => {
                 self.listed.list_as(ConnectedLogin::of(&logged_in));
                 let offer = self.greeting.get().cloned().unwrap_or_default();
-                let (algorithms, is_legacy_port) = (negotiated(&self.config, &offer), self.profile == Profile::Legacy);
+                let algorithms = negotiated(&self.config, &offer);
+                let is_legacy_port = self.profile == Profile::Legacy;
                 let program =
                     LoginClient { sent_name: Some(sent_name), algorithms, signature, is_legacy_port, ..offer };
                 partners.activity.logged_in(&account, self.client(), credential.fingerprint(), program);
-                let (shared, logged_in) = (Arc::clone(&self.shared), Arc::new(logged_in));
+                let shared = Arc::clone(&self.shared);
+                let logged_in = Arc::new(logged_in);
                 let recent_bytes = RecentBytes::new(Instant::now()).into();
                 self.partner = Some(Arc::new(Partner { shared, logged_in, recent_bytes }));
             }

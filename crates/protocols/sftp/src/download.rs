@@ -116,7 +116,8 @@ pub(crate) struct Download {
 
 impl Download {
     pub(crate) fn begin(partner: &Arc<Partner>, answers: &ResponseQueue, permit: Permit, record: FileRecord) -> Self {
-        let (queue, path) = (Arc::new(Queue::default()), permit.path().to_owned());
+        let queue = Arc::new(Queue::default());
+        let path = permit.path().to_owned();
         let reading = DownloadTask {
             answers: answers.clone(),
             permit,
@@ -226,7 +227,8 @@ impl DownloadTask {
             let download = self.permit.open(&self.record, offset..self.record.length).await?;
             (self.stream, self.position, self.rest) = (Some(download.chunks), offset, Bytes::new());
         }
-        let (mut data, mut missing) = (Vec::new(), wanted);
+        let mut data = Vec::new();
+        let mut missing = wanted;
         while missing > 0 {
             if self.rest.is_empty() {
                 let next = match &mut self.stream {

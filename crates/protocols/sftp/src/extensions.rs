@@ -51,7 +51,8 @@ pub(crate) fn space(partner: &Partner, path: &str, answers: &ResponseQueue, id: 
         Some(quota) => (quota, quota.saturating_sub(usage.files)),
         None => (disk.f_files, disk.f_favail),
     };
-    let (blocks, free_blocks) = (bytes / BLOCK_BYTES, free_bytes / BLOCK_BYTES);
+    let blocks = bytes / BLOCK_BYTES;
+    let free_blocks = free_bytes / BLOCK_BYTES;
     answers.extended(id, |out| {
         let name_bytes_max = 255;
         for value in [BLOCK_BYTES, BLOCK_BYTES, blocks, free_blocks, free_blocks, files, free_files, free_files, 0, 0] {

@@ -19,7 +19,8 @@ pub struct FuzzedRequest {
 
 /// Reads the requests of a channel, up to the first malformed packet. For tests.
 pub fn read_requests<'a>(pieces: impl Iterator<Item = &'a [u8]>) -> Vec<FuzzedRequest> {
-    let (mut packets, mut requests) = (Packets::default(), Vec::new());
+    let mut packets = Packets::default();
+    let mut requests = Vec::new();
     for piece in pieces {
         packets.push(Bytes::copy_from_slice(piece));
         loop {

@@ -54,7 +54,8 @@ fn string(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
 
 impl<S: AsyncRead + Unpin> AsyncRead for GreetingReader<S> {
     fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, target: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let (this, before) = (self.get_mut(), target.filled().len());
+        let this = self.get_mut();
+        let before = target.filled().len();
         ready!(Pin::new(&mut this.stream).poll_read(context, target))?;
         if let Some(bytes) = &mut this.bytes {
             bytes.extend_from_slice(&target.filled()[before..]);

@@ -111,7 +111,8 @@ impl Offers {
     }
 
     pub(crate) fn certificate(&mut self, name: &str, certificate: &Certificate, reason: &'static str) {
-        let (name, fingerprint) = (shortened(name), certificate.public_key().fingerprint(HashAlg::Sha256).to_string());
+        let name = shortened(name);
+        let fingerprint = certificate.public_key().fingerprint(HashAlg::Sha256).to_string();
         self.open.retain(|offer| offer.name != name || offer.fingerprint.as_ref() != Some(&fingerprint));
         let reason = self.partners.reason_against(&name, self.client).unwrap_or(reason);
         self.add(Offer { name, fingerprint: Some(fingerprint), reason });
@@ -174,7 +175,8 @@ impl Offers {
     }
 
     fn record_one(&self, offer: &Offer) {
-        let (Offer { name, fingerprint, reason }, address) = (offer, self.client.address);
+        let Offer { name, fingerprint, reason } = offer;
+        let address = self.client.address;
         let reason = with_advice(reason, self.greeting.get().map_or("", |client| client.software.as_str()));
         let reason = reason.as_str();
         self.partners.activity.refused_as(Some(name), self.client, reason, fingerprint.as_deref());

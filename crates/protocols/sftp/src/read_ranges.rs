@@ -20,7 +20,8 @@ impl ReadRanges {
         if read.is_empty() || (first == last && self.ranges.len() >= RANGES_MAX) {
             return 0;
         }
-        let (mut joined, mut known_bytes) = (read, 0);
+        let mut joined = read;
+        let mut known_bytes = 0;
         for range in self.ranges.drain(first..last) {
             known_bytes += range.end - range.start;
             joined = joined.start.min(range.start)..joined.end.max(range.end);

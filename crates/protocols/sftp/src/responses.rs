@@ -65,7 +65,8 @@ pub(crate) struct Outbox {
 
 pub(crate) fn answers() -> (ResponseQueue, Outbox) {
     let (sender, receiver) = mpsc::unbounded_channel();
-    let (waiting, room) = (Arc::new(AtomicUsize::new(0)), Arc::new(Semaphore::new(DATA_BYTES_MAX)));
+    let waiting = Arc::new(AtomicUsize::new(0));
+    let room = Arc::new(Semaphore::new(DATA_BYTES_MAX));
     (ResponseQueue { sender, waiting: Arc::clone(&waiting), room }, Outbox { receiver, waiting })
 }
 

@@ -194,7 +194,8 @@ pub(crate) async fn serve(shared: Arc<Shared>, stream: TcpStream, peer: SocketAd
     let connection =
         Connection::new(Arc::clone(&shared), client, login_slot, Arc::clone(&listed), profile, Arc::clone(&ssh));
     let stream = GreetingReader::new(stream, Arc::clone(&connection.greeting));
-    let (logged_in, sessions) = (connection.logged_in.clone(), connection.sessions.clone());
+    let logged_in = connection.logged_in.clone();
+    let sessions = connection.sessions.clone();
     let deadline = sleep(LOGIN_TIMEOUT);
     tokio::pin!(deadline);
     let starting = start_stream(ssh, stream, connection);

@@ -71,10 +71,12 @@ pub(crate) async fn serve(partner: Arc<Partner>, channel: Channel<Msg>, is_opens
     let counters = Arc::clone(&partner.shared.partners.counters);
     // The task ends when all senders are dropped.
     let delivering = tokio::spawn(outbox.deliver(outgoing, counters, is_openssh));
-    let (draining, cut) = (partner.shared.port.draining.clone(), partner.shared.port.cut.clone());
+    let draining = partner.shared.port.draining.clone();
+    let cut = partner.shared.port.cut.clone();
     let mut session =
         Session { partner, answers, handles: HashMap::new(), last_handle: 0, closing: Vec::new(), failed: None };
-    let (mut packets, mut progress_at) = (Packets::default(), Instant::now());
+    let mut packets = Packets::default();
+    let mut progress_at = Instant::now();
     'channel: loop {
         let message = tokio::select! {
             message = incoming.wait() => message,
@@ -187,7 +189,8 @@ impl Session {
         match kind {
             kind::CLOSE => self.close(id, handle),
             kind::READ => {
-                let (offset, length) = (fields.u64()?, fields.u32()?);
+                let offset = fields.u64()?;
+                let length = fields.u32()?;
                 self.read(id, handle, offset, length).await;
             }
             kind::FSTAT => match self.handles.get(&handle) {
@@ -207,7 +210,8 @@ impl Session {
                 Some(listing) => match listing.next_entries() {
                     entries if entries.is_empty() => self.answers.status(id, StatusCode::EndOfFile, ""),
                     entries => {
-                        let (owner, now_ms) = (self.partner.account.as_str(), now_ms());
+                        let owner = self.partner.account.as_str();
+                        let now_ms = now_ms();
                         let line = |(name, attributes): (String, Attributes)| {
                             let line = attributes.line(owner, &name, now_ms);
                             (name, line, attributes)
@@ -229,7 +233,8 @@ impl Session {
     ) -> Result<Result<(), Problem>, Malformed> {
         match kind {
             kind::OPEN => {
-                let (path, flags) = (fields.string()?, fields.u32()?);
+                let path = fields.string()?;
+                let flags = fields.u32()?;
                 let wanted = RequestedAttributes::read(fields)?;
                 return Ok(self.open(id, &path, flags, wanted).await);
             }
@@ -237,12 +242,14 @@ impl Session {
             kind::OPENDIR => return Ok(self.open_folder(id, &fields.string()?).await),
             kind::REALPATH => return Ok(self.real_path(id, &fields.string()?)),
             kind::SETSTAT => {
-                let (path, wanted) = (fields.string()?, RequestedAttributes::read(fields)?);
+                let path = fields.string()?;
+                let wanted = RequestedAttributes::read(fields)?;
                 return Ok(self.set_attributes_by_name(id, &path, wanted).await);
             }
             kind::REMOVE | kind::MKDIR | kind::RMDIR => return Ok(self.change(kind, id, &fields.string()?).await),
             kind::RENAME => {
-                let (from, to) = (fields.string()?, fields.string()?);
+                let from = fields.string()?;
+                let to = fields.string()?;
                 return Ok(self.rename(id, &from, &to, Replaces::Nothing).await);
             }
             _ => self.answers.status(id, StatusCode::Unsupported, "this server does not support that operation"),
@@ -255,7 +262,8 @@ impl Session {
         match name.as_ref() {
             b"limits@openssh.com" => limits(&self.answers, id),
             b"posix-rename@openssh.com" => {
-                let (from, to) = (fields.string()?, fields.string()?);
+                let from = fields.string()?;
+                let to = fields.string()?;
                 return Ok(self.rename(id, &from, &to, Replaces::File).await);
             }
             // The data is synced on CLOSE, which reports the result.
@@ -281,8 +289,11 @@ impl Session {
                 return Ok(self.real_path(id, &path));
             }
             b"copy-data" => {
-                let (from, offset, length) = (read_handle(fields)?, fields.u64()?, fields.u64()?);
-                let (to, to_offset) = (read_handle(fields)?, fields.u64()?);
+                let from = read_handle(fields)?;
+                let offset = fields.u64()?;
+                let length = fields.u64()?;
+                let to = read_handle(fields)?;
+                let to_offset = fields.u64()?;
                 let original = self.handles.get(&from).and_then(|open| open.download.as_ref());
                 let original = original.filter(|file| [0, file.record.length].contains(&length));
                 let copy = self.handles.get(&to).and_then(|open| open.upload.as_ref());
@@ -410,7 +421,8 @@ impl Session {
     }
 
     async fn rename(&mut self, id: u32, from: &[u8], to: &[u8], replaces: Replaces) -> Result<(), Problem> {
-        let (from, to) = (self.settled(from).await?, self.settled(to).await?);
+        let from = self.settled(from).await?;
+        let to = self.settled(to).await?;
         self.partner.rename(&from, &to, replaces).await?;
         self.answers.ok(id);
         Ok(())

@@ -63,7 +63,9 @@ impl Packets {
             return Err(Malformed);
         }
         let mut head = Fields::new(self.take(HEAD_BYTES));
-        let (id, handle, offset) = (head.u32()?, read_handle(&mut head)?, head.u64()?);
+        let id = head.u32()?;
+        let handle = read_handle(&mut head)?;
+        let offset = head.u64()?;
         let rest = length - 1 - HEAD_BYTES;
         let length = head.u32()? as usize;
         if length > rest {
@@ -150,7 +152,9 @@ mod tests {
             cuts in prop::collection::vec(1usize..40, 1..50),
         ) {
             let all: Vec<u8> = writes.iter().enumerate().flat_map(|(id, data)| write_packet(id as u32, 9, data)).collect();
-            let (mut packets, mut rest, mut read) = (Packets::default(), Bytes::from(all), Vec::new());
+            let mut packets = Packets::default();
+            let mut rest = Bytes::from(all);
+            let mut read = Vec::new();
             for cut in cuts.iter().cycle() {
                 if rest.is_empty() {
                     break;

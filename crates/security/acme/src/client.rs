@@ -58,7 +58,8 @@ impl HttpClient for Client {
         &self,
         request: Request<BodyWrapper<Bytes>>,
     ) -> Pin<Box<dyn Future<Output = Result<BytesResponse, Error>> + Send>> {
-        let (http, pause) = (self.http.clone(), self.pause.clone());
+        let http = self.http.clone();
+        let pause = self.pause.clone();
         Box::pin(async move {
             let request = reqwest::Request::try_from(request.map(reqwest::Body::wrap)).map_err(failed)?;
             let response = http.execute(request).await.map_err(failed)?;

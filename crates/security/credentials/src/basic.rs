@@ -30,7 +30,8 @@ pub fn parse_basic(header: &str) -> Option<BasicCredentials> {
     }
     let decoded = Zeroizing::new(STANDARD.decode(encoded.trim()).ok()?);
     let colon = decoded.iter().position(|byte| *byte == b':')?;
-    let (name, password) = (login_name(&decoded[..colon]), std::str::from_utf8(&decoded[colon + 1..]).ok()?);
+    let name = login_name(&decoded[..colon]);
+    let password = std::str::from_utf8(&decoded[colon + 1..]).ok()?;
     // RFC 7617 forbids control characters in both parts.
     if name.chars().chain(password.chars()).any(char::is_control) {
         return None;

@@ -86,7 +86,8 @@ mod tests {
 
     #[test]
     fn one_attempt_per_period_is_allowed_after_a_burst() {
-        let (mut buckets, start) = (buckets(3, 6), Instant::now());
+        let mut buckets = buckets(3, 6);
+        let start = Instant::now();
         for (after_s, passed) in [(0, 3), (5, 0), (6, 1), (7, 0), (18, 2), (600, 3), (18, 0)] {
             let now = start + Duration::from_secs(after_s);
             let count = (0..10).filter(|_| buckets.try_add(&"ann", now)).count();
@@ -98,7 +99,8 @@ mod tests {
 
     #[test]
     fn an_overfilled_bucket_recovers_at_the_same_rate() {
-        let (mut buckets, start) = (buckets(3, 1), Instant::now());
+        let mut buckets = buckets(3, 1);
+        let start = Instant::now();
         (0..13).for_each(|_| buckets.add(&"ann", start));
         let excess = |after_s| buckets.excess(&"ann", start + Duration::from_secs(after_s));
         assert_eq!([0, 10, 11, 60].map(excess), [11.0, 1.0, 0.0, -2.0]);
@@ -106,7 +108,8 @@ mod tests {
 
     #[test]
     fn the_table_is_bounded_and_keys_do_not_affect_each_other() {
-        let (mut buckets, now) = (buckets(1, 6), Instant::now());
+        let mut buckets = buckets(1, 6);
+        let now = Instant::now();
         assert!((0..3 * GENERATION_ENTRIES_MAX).all(|key| buckets.try_add(&key, now)));
         assert!(buckets.young.len() + buckets.old.len() <= 2 * GENERATION_ENTRIES_MAX);
         assert!(!buckets.try_add(&(3 * GENERATION_ENTRIES_MAX - 1), now));

@@ -43,7 +43,8 @@ pub fn authenticator(secret: &[u8], name: &str, issuer: &str) -> Option<Authenti
 /// Renders a QR code as SVG. It is black on white even in dark mode, because scanners need that. Empty if the text is too long.
 pub fn qr_picture(text: &str) -> String {
     let Ok(code) = QrCode::new(text) else { return String::new() };
-    let (black, white) = (svg::Color("#000"), svg::Color("#fff"));
+    let black = svg::Color("#000");
+    let white = svg::Color("#fff");
     let picture = code.render().min_dimensions(200, 200).dark_color(black).light_color(white).build();
     picture.find("<svg").map_or_else(String::new, |begin| picture[begin..].to_owned())
 }

@@ -381,7 +381,8 @@ mod tests {
     #[test]
     fn only_a_wrong_password_for_a_quick_hash_is_checked_against_the_decoy() {
         let password = random_password().unwrap();
-        let (quick, usual) = (crate::hash_generated_password(&password).unwrap(), compute_hash(&password).unwrap());
+        let quick = crate::hash_generated_password(&password).unwrap();
+        let usual = compute_hash(&password).unwrap();
         check_hash(&quick).unwrap();
         assert_eq!(matches_at_usual_cost(&quick, &usual, "wrong horse"), Ok(false));
         assert_eq!(matches_at_usual_cost(&quick, &compute_hash("wrong horse").unwrap(), "wrong horse"), Ok(false));

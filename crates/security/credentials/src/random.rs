@@ -67,7 +67,8 @@ mod tests {
 
     #[test]
     fn random_passwords_differ_and_pass_the_policy() {
-        let (first, second) = (random_password().unwrap(), random_password().unwrap());
+        let first = random_password().unwrap();
+        let second = random_password().unwrap();
         assert_ne!(first, second);
         assert_eq!(first.len(), PASSWORD_GROUPS * GROUP_LENGTH + PASSWORD_GROUPS - 1);
         assert_eq!(random_recovery_codes().unwrap()[0].len(), 23);

@@ -102,7 +102,8 @@ fn contains_name(password: &str, name: &str) -> bool {
 fn count_pieces(password: &[char]) -> usize {
     let mut sequences: Vec<Vec<char>> = SEQUENCES.iter().map(|sequence| sequence.chars().collect()).collect();
     sequences.extend(SEQUENCES.iter().map(|sequence| sequence.chars().rev().collect()));
-    let (mut pieces, mut at) = (0, 0);
+    let mut pieces = 0;
+    let mut at = 0;
     while at < password.len() {
         let rest = &password[at..];
         let shared = |other: &[char]| rest.iter().zip(other).take_while(|(one, other)| one == other).count();

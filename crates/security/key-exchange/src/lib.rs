@@ -35,7 +35,8 @@ fn random<const BYTES: usize>() -> Result<Zeroizing<[u8; BYTES]>, Error> {
 
 impl SupportedKxGroup for HybridGroup {
     fn start(&self) -> Result<Box<dyn ActiveKeyExchange>, Error> {
-        let (post_quantum, classical) = (DecapsulationKey::from_seed((*random::<64>()?).into()), X25519.start()?);
+        let post_quantum = DecapsulationKey::from_seed((*random::<64>()?).into());
+        let classical = X25519.start()?;
         let share = [&post_quantum.encapsulation_key().to_bytes()[..], classical.pub_key()].concat();
         Ok(Box::new(HybridExchange { post_quantum, classical, share }))
     }
@@ -104,7 +105,8 @@ mod tests {
         let server = HybridGroup.start_and_complete(&share).unwrap();
         assert_eq!((share.len(), server.pub_key.len(), server.secret.secret_bytes().len()), (1216, 1120, 64));
         assert_eq!(client.complete(&server.pub_key).unwrap().secret_bytes(), server.secret.secret_bytes());
-        let (unreduced, zero_point) = ([&[0xff; 3], &share[3..]].concat(), [&share[..1184], &[0; 32]].concat());
+        let unreduced = [&[0xff; 3], &share[3..]].concat();
+        let zero_point = [&share[..1184], &[0; 32]].concat();
         for wrong in [&[][..], &share[1..], &unreduced, &zero_point] {
             assert_eq!(HybridGroup.start_and_complete(wrong).err(), Some(INVALID));
         }

@@ -90,7 +90,8 @@ impl Credentials {
     /// valid for servers only.
     pub fn for_https(parts: CredentialsParts) -> Result<Self, CredentialsError> {
         let credentials = Self::new_unproven(parts)?;
-        let (local, alias) = (&credentials.parts.local, || credentials.alias().clone());
+        let local = &credentials.parts.local;
+        let alias = || credentials.alias().clone();
         let now_ms = UnixTime::now().as_secs() * 1000;
         local.check(now_ms).map_err(|source| CredentialsError::Unusable { alias: alias(), source })?;
         let revoked = credentials.refuse_revoked(&local.chain);

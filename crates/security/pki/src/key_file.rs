@@ -196,7 +196,8 @@ impl PrivateKey {
     /// The key as password-encrypted PEM, using AES-256 and PBKDF2 with HMAC-SHA-256.
     pub fn to_encrypted_pem(&self, password: &str) -> Result<Zeroizing<String>, EncryptedKeyError> {
         let failed = || EncryptedKeyError::Write;
-        let (mut salt, mut vector) = ([0; 16], [0; 16]);
+        let mut salt = [0; 16];
+        let mut vector = [0; 16];
         let random = SystemRandom::new();
         random.fill(&mut salt).and_then(|()| random.fill(&mut vector)).map_err(|_| failed())?;
         let parameters =

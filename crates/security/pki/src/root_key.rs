@@ -181,7 +181,8 @@ mod tests {
     #[test]
     fn a_root_key_is_the_same_in_every_notation_and_a_password_is_refused() {
         let key = RootKey::generate().unwrap();
-        let (hex, base64) = (key.to_text(), STANDARD.encode(key.0.as_slice()));
+        let hex = key.to_text();
+        let base64 = STANDARD.encode(key.0.as_slice());
         let upper = format!("{}\r\n", hex.trim().to_uppercase());
         for form in [key.0.as_slice(), hex.as_bytes(), upper.as_bytes(), base64.as_bytes()] {
             assert_eq!(RootKey::parse(form).unwrap().fingerprint(), key.fingerprint());

@@ -39,7 +39,8 @@ mod tests {
     #[test]
     fn a_signed_statement_verifies_only_against_the_signing_ca() {
         let make = |algorithm: &str| {
-            let (common_name, lifetime) = ("a CA".to_owned(), Duration::from_secs(60));
+            let common_name = "a CA".to_owned();
+            let lifetime = Duration::from_secs(60);
             let algorithm: KeyAlgorithm = algorithm.parse().unwrap();
             Authority::generate(&AuthorityParameters { common_name, lifetime, algorithm }).unwrap()
         };

@@ -37,7 +37,8 @@ pub fn own_metadata(entity_id: &str, recipients: &[String]) -> String {
     let service = |(index, url): (usize, &String)| {
         format!("    <AssertionConsumerService index=\"{index}\" Binding=\"{POST}\" Location=\"{}\"/>\n", escape(url))
     };
-    let (entity_id, services) = (escape(entity_id), recipients.iter().enumerate().map(service).collect::<String>());
+    let entity_id = escape(entity_id);
+    let services = recipients.iter().enumerate().map(service).collect::<String>();
     format!(
         "<EntityDescriptor xmlns=\"{METADATA}\" entityID=\"{entity_id}\">\n  \
          <SPSSODescriptor protocolSupportEnumeration=\"{PROTOCOL}\" AuthnRequestsSigned=\"false\" WantAssertionsSigned=\"true\">\n    \

@@ -105,7 +105,8 @@ fn check_envelope(
 fn only_assertion(response: Element<'_>) -> Result<Element<'_>, SamlError> {
     let is_encrypted = response.descendants().any(|node| node.tag_name().name().starts_with("Encrypted"));
     require(!is_encrypted, "the assertion is encrypted: switch that off at the provider")?;
-    let (assertion, mut ids) = (child(response, ASSERTION, "Assertion")?, BTreeSet::new());
+    let assertion = child(response, ASSERTION, "Assertion")?;
+    let mut ids = BTreeSet::new();
     for node in response.descendants() {
         require(!node.is_comment() && !node.is_pi(), "the response contains a comment or a processing instruction")?;
         let mut own_ids = node.attributes().filter(|one| one.name().eq_ignore_ascii_case("id"));

@@ -37,7 +37,8 @@ pub(crate) fn program(programs: &Path) -> Result<PathBuf> {
 
 /// Starts a cluster, measures it and stops it.
 pub(crate) async fn run(programs: &Path, timers: Timers, plan: &Plan) -> Result<Measured> {
-    let (program, dir) = (program(programs)?, tempfile::tempdir()?);
+    let program = program(programs)?;
+    let dir = tempfile::tempdir()?;
     let Timers { heartbeat_ms, election_ms } = timers;
     let version = version(&program, "--version")?;
     let about =
@@ -90,7 +91,8 @@ impl Peer for Etcd {
 
     /// All three members must report the same leader.
     async fn leader(&self) -> Result<usize> {
-        let (mut members, mut leaders) = (Vec::new(), Vec::new());
+        let mut members = Vec::new();
+        let mut leaders = Vec::new();
         for server in 0..self.servers.len() {
             let asked = tokio::time::timeout(Duration::from_secs(2), async {
                 anyhow::Ok(self.client(server).await?.status().await?)

@@ -24,7 +24,8 @@ pub(super) fn command(
 ) -> impl Fn() -> Command + Send + 'static {
     let members: Vec<String> = (0..3).map(|member| format!("n{member}={}", peer_url(member))).collect();
     let file = |path: &Path| path.to_string_lossy().into_owned();
-    let (certificate, key) = (file(&certificates.server.certificate), file(&certificates.server.key));
+    let certificate = file(&certificates.server.certificate);
+    let key = file(&certificates.server.key);
     let authority = file(&certificates.authority);
     let client_url = format!("https://127.0.0.1:{}", port(server));
     let arguments = [

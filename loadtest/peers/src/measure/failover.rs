@@ -57,7 +57,8 @@ async fn first_write(survivors: &[impl Writer], begun: Instant) -> Result<Durati
                     bail!("no write was acknowledged within {DEADLINE:?}");
                 }
                 for writer in survivors {
-                    let (writer, sender) = (writer.clone(), sender.clone());
+                    let writer = writer.clone();
+                    let sender = sender.clone();
                     writers.spawn(async move {
                         if writer.write(vec![b'a'; RECORD_BYTES]).await.is_ok() {
                             // Only the first acknowledgement counts.

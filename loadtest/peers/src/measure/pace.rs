@@ -19,7 +19,8 @@ pub(super) async fn measure(peer: &mut impl Queue, duration: Duration, figures: 
     writer.write(vec![b'a'; RECORD_BYTES]).await?;
     let (sender, wanted) = watch::channel(None);
     let consumer = tokio::spawn(peer.consume(leader, wanted));
-    let (mut tick, end) = (tokio::time::interval(PERIOD), Instant::now() + duration);
+    let mut tick = tokio::time::interval(PERIOD);
+    let end = Instant::now() + duration;
     let mut tasks = JoinSet::new();
     while Instant::now() < end {
         // Latency counts from when the record was due, not from when this loop sent it.

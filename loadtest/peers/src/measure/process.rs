@@ -16,7 +16,8 @@ pub(super) async fn measure(peer: &mut impl Queue, duration: Duration, figures: 
     let leader = whole(peer).await?;
     let writer = peer.writer(leader, WINDOW).await?;
     let (sender, wanted) = watch::channel(None);
-    let (meter, begun) = (Meter::start(peer.servers())?, Instant::now());
+    let meter = Meter::start(peer.servers())?;
+    let begun = Instant::now();
     let consumer = tokio::spawn(peer.consume(leader, wanted));
     let written = window::load(&writer, WINDOW, duration).await?.len();
     sender.send_replace(Some(written));

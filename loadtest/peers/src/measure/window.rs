@@ -21,7 +21,8 @@ pub(super) async fn measure(
     let writer = peer.writer(leader, window).await?;
     // Warm up connections, buffers and the servers' caches before the clock starts.
     writer.write(vec![b'a'; RECORD_BYTES]).await?;
-    let (meter, begun) = (Meter::start(peer.servers())?, Instant::now());
+    let meter = Meter::start(peer.servers())?;
+    let begun = Instant::now();
     let all = load(&writer, window, duration).await?;
     let name = format!("write_{window}");
     figures.insert(format!("{name}_per_s"), all.len() as f64 / begun.elapsed().as_secs_f64());

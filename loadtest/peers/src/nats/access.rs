@@ -21,7 +21,8 @@ pub(super) struct Access {
 impl Access {
     pub(super) fn of(certificates: &Certificates) -> Self {
         let client = &certificates.client;
-        let (certificate, key) = (client.certificate.clone(), client.key.clone());
+        let certificate = client.certificate.clone();
+        let key = client.key.clone();
         Self { authority: certificates.authority.clone(), certificate, key }
     }
 

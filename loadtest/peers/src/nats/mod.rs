@@ -32,7 +32,8 @@ pub(crate) fn program(programs: &Path) -> PathBuf {
 
 /// Starts a cluster, measures it and stops it.
 pub(crate) async fn run(programs: &Path, sync_always: bool, plan: &Plan) -> Result<Measured> {
-    let (program, dir) = (program(programs), tempfile::tempdir()?);
+    let program = program(programs);
+    let dir = tempfile::tempdir()?;
     let sync = if sync_always { "always" } else { "default (two minutes)" };
     let about =
         format!("{}; R3, file storage, work queue, mutual TLS, sync_interval {sync}", version(&program, "--version")?);

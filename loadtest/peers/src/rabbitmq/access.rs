@@ -29,7 +29,8 @@ impl Access {
         let identity = OwnedIdentity::PKCS8 { pem: self.certificate.clone(), key: self.key.clone() };
         let tls = OwnedTLSConfig { identity: Some(identity), cert_chain: Some(self.authority.clone()) };
         let url = format!("amqps://guest:guest@localhost:{}/%2f", port(server));
-        let (properties, runtime) = (ConnectionProperties::default(), lapin::runtime::default_runtime()?);
+        let properties = ConnectionProperties::default();
+        let runtime = lapin::runtime::default_runtime()?;
         Ok(Connection::connect_with_config(&url, properties, tls, runtime).await?)
     }
 }

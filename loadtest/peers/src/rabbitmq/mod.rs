@@ -131,7 +131,8 @@ impl Queue for RabbitMq {
             let connection = access.connect(server).await?;
             let channel = connection.create_channel().await?;
             channel.basic_qos(PREFETCH, BasicQosOptions::default()).await?;
-            let (options, table) = (BasicConsumeOptions::default(), FieldTable::default());
+            let options = BasicConsumeOptions::default();
+            let table = FieldTable::default();
             let mut deliveries = channel.basic_consume(QUEUE.into(), "worker".into(), options, table).await?;
             let mut received = 0;
             while wanted.borrow().is_none_or(|wanted| received < wanted) {

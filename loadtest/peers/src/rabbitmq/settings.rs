@@ -32,7 +32,8 @@ pub(super) struct Members {
 
 impl Settings {
     pub(super) fn write(dir: &Path, certificates: &Certificates) -> Result<Self> {
-        let (certificate, key) = (&certificates.server.certificate, &certificates.server.key);
+        let certificate = &certificates.server.certificate;
+        let key = &certificates.server.key;
         let authority = &certificates.authority;
         let files = format!("{{cacertfile,{authority:?}}},{{certfile,{certificate:?}}},{{keyfile,{key:?}}}");
         let options = dir.join("distribution.config");
@@ -88,7 +89,8 @@ log.file.level = error
     }
 
     pub(super) fn server(&self, server: usize) -> Server {
-        let (dir, distribution) = (self.dir.clone(), self.distribution.clone());
+        let dir = self.dir.clone();
+        let distribution = self.distribution.clone();
         let log = self.dir.join(format!("r{server}.out"));
         Server::new(format!("rabbitmq r{server}"), log, port(server), move || {
             let mut command = Command::new(format!("{PROGRAMS}/rabbitmq-server"));

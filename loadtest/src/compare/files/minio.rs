@@ -61,7 +61,9 @@ pub(super) async fn about(program: &Path) -> Result<String> {
 impl Minio {
     pub(super) async fn start(program: &Path, dir: &Path, group: Group) -> Result<Self> {
         let network = NodeNetwork::namespaces(0).context("MinIO needs a private network")?;
-        let (host, sftp_port, at) = (network.outside(), free_base_port(1)?, dir.display());
+        let host = network.outside();
+        let sftp_port = free_base_port(1)?;
+        let at = dir.display();
         let addresses = [1, 2, 3].map(|number| SocketAddr::new(host, sftp_port + number));
         write_keys(dir, &host.to_string())?;
         let password = format!("{:032x}", rand::random::<u128>());

@@ -92,7 +92,8 @@ pub(super) async fn measure_rival(
             Ok(RoundResult { about: nginx::about()?, values: measure(&server, Cases::Transfers, dir, sources).await? })
         }
         Rival::Openssh => {
-            let (manner, cases) = (settings_of(group), if is_sftp { Cases::WithLogins } else { Cases::Transfers });
+            let manner = settings_of(group);
+            let cases = if is_sftp { Cases::WithLogins } else { Cases::Transfers };
             let server = openssh::OpenSsh::start(dir, manner).await?;
             Ok(RoundResult { about: openssh::about(manner)?, values: measure(&server, cases, dir, sources).await? })
         }

@@ -60,7 +60,8 @@ impl<S: FileServer> TransferRound<'_, S> {
         let files = [Upload { source: self.sources.big(), name: BIG.to_owned() }];
         let mut client = self.server.upload(0, &files)?;
         let megabytes = self.sources.big_bytes() as f64 / 1e6;
-        let (before_s, begun) = (self.processes.settled_cpu_s().await?, Instant::now());
+        let before_s = self.processes.settled_cpu_s().await?;
+        let begun = Instant::now();
         output_of(&mut client).await?;
         self.values.insert("upload_mb_per_s".to_owned(), megabytes / begun.elapsed().as_secs_f64());
         rustix::fs::sync();
@@ -104,7 +105,8 @@ impl<S: FileServer> TransferRound<'_, S> {
     /// Runs the clients at the same time, and each client's commands in order. Records the rate and the servers' CPU time under `keys`.
     async fn time(&mut self, clients: Vec<Vec<Command>>, units: f64, keys: [String; 2]) -> Result<()> {
         rustix::fs::sync();
-        let (before_s, begun) = (self.processes.cpu_s()?, Instant::now());
+        let before_s = self.processes.cpu_s()?;
+        let begun = Instant::now();
         try_join_all(clients.into_iter().map(run_in_order)).await?;
         let [rate_key, time_key] = keys;
         self.values.insert(rate_key, units / begun.elapsed().as_secs_f64());

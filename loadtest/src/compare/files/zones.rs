@@ -33,9 +33,13 @@ pub(in crate::compare) async fn start(
 }
 
 pub(super) async fn measure(testbed: &Testbed, dir: &Path, sources: &Sources) -> Result<Values> {
-    let (server, primary) = (Flotilla::of(testbed, dir, ClientSettings::Synced).await?, testbed.primary().await?);
-    let (count, copies) = (sources.sizes.session_files.min(sources.sizes.small_files), dir.join("read-back"));
-    let (mut values, mut originals, mut downloads) = (Values::new(), Vec::new(), Vec::new());
+    let server = Flotilla::of(testbed, dir, ClientSettings::Synced).await?;
+    let primary = testbed.primary().await?;
+    let count = sources.sizes.session_files.min(sources.sizes.small_files);
+    let copies = dir.join("read-back");
+    let mut values = Values::new();
+    let mut originals = Vec::new();
+    let mut downloads = Vec::new();
     fs::create_dir_all(&copies)?;
     for (place, node) in [("primary", primary), ("follower", primary + 1)] {
         for (case, size, suffix) in [
@@ -45,7 +49,8 @@ pub(super) async fn measure(testbed: &Testbed, dir: &Path, sources: &Sources) ->
         ] {
             let mut batch = String::new();
             for number in 0..count as usize {
-                let (source, name) = (sources.small(size, number), format!("{place}-{case}-{number}"));
+                let source = sources.small(size, number);
+                let name = format!("{place}-{case}-{number}");
                 writeln!(batch, "put {} {name}{suffix}", source.display())?;
                 if !suffix.is_empty() {
                     writeln!(batch, "rename {name}{suffix} {name}")?;

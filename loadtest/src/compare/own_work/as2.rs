@@ -107,7 +107,8 @@ impl<'a> As2Folder<'a> {
 
 /// Accepts one request, and returns its body.
 async fn take_message(listener: &TcpListener) -> Result<Vec<u8>> {
-    let (mut stream, mut head) = (BufReader::new(listener.accept().await?.0), String::new());
+    let mut stream = BufReader::new(listener.accept().await?.0);
+    let mut head = String::new();
     while !head.ends_with("\r\n\r\n") {
         ensure!(stream.read_line(&mut head).await? > 0, "the request has ended early");
     }
@@ -119,7 +120,8 @@ async fn take_message(listener: &TcpListener) -> Result<Vec<u8>> {
 }
 
 pub(in crate::compare) async fn measure_ours(testbed: &Testbed, dir: &Path, sizes: &Sizes) -> Result<Values> {
-    let (folder, account) = (As2Folder::make(dir, sizes).await?, CaseAccount::add(testbed, PARTNER).await?);
+    let folder = As2Folder::make(dir, sizes).await?;
+    let account = CaseAccount::add(testbed, PARTNER).await?;
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
     folder.add_partner(testbed, &format!("http://{}/as2", listener.local_addr()?)).await?;
 

@@ -39,7 +39,8 @@ impl DistantSite {
         let url = format!("sftp://127.0.0.1:{}{}", relay.port, folder.path());
         let described = output_of(Command::new("ssh-keygen").arg("-lf").arg(self.server.dir.join("host.pub"))).await?;
         let fingerprint = described.split(' ').nth(1).context("ssh-keygen printed no fingerprint")?;
-        let (user, host_keys) = (format!("user={}", self.server.user), format!("host_keys={fingerprint}"));
+        let user = format!("user={}", self.server.user);
+        let host_keys = format!("host_keys={fingerprint}");
         let key = self.server.dir.join("user").display().to_string();
         let words = ["integration", "set", "site", name, "--server", &url, "--secret-file", &key, &user, &host_keys];
         testbed.cluster.command(0, &words).await?;

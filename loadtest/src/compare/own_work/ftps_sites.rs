@@ -40,7 +40,8 @@ impl FtpsSite {
     async fn start(sizes: &Sizes) -> Result<Self> {
         // The first ten ports of the block are taken.
         let base = free_base_port(1)?;
-        let (first, last) = (base + 10, base + 99);
+        let first = base + 10;
+        let last = base + 99;
         let server = Vsftpd::start_with(&format!("pasv_min_port={first}\npasv_max_port={last}\n")).await?;
         let mut relays = Vec::new();
         for port in (first..=last).chain([server.port]) {
@@ -63,7 +64,8 @@ impl FtpsSite {
         let certificate = CertificateDer::from_pem_slice(&fs::read(self.server.folder.path().join("server.pem"))?)?;
         let digits: Vec<_> = digest(&SHA256, &certificate).as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
         let url = format!("ftpes://{}:{}/{}", case.host, self.server.port, case.name);
-        let (user, pin) = (format!("user={}", Vsftpd::USER), format!("certificates={}", digits.concat()));
+        let user = format!("user={}", Vsftpd::USER);
+        let pin = format!("certificates={}", digits.concat());
         let mut words = vec!["integration", "set", "site", case.name, "--server", &url, "--secret-stdin", &user, &pin];
         words.extend(case.settings);
         testbed.cluster.command_with_input(0, &words, Vsftpd::PASSWORD).await?;
@@ -71,7 +73,8 @@ impl FtpsSite {
     }
 
     async fn send(&self, testbed: &Testbed, case: FtpsCase<'_>) -> Result<Spent> {
-        let (folder, account) = (self.folder(case.name)?, self.add_to(testbed, &case).await?);
+        let folder = self.folder(case.name)?;
+        let account = self.add_to(testbed, &case).await?;
         case.files.upload(&account).await?;
         let spent = account.run(&["select", &format!("send site={}", case.name)]).await?;
         case.files.check(&folder)?;
@@ -79,7 +82,8 @@ impl FtpsSite {
     }
 
     async fn fetch(&self, testbed: &Testbed, case: FtpsCase<'_>, copies: &Path) -> Result<Spent> {
-        let (folder, account) = (self.folder(case.name)?, self.add_to(testbed, &case).await?);
+        let folder = self.folder(case.name)?;
+        let account = self.add_to(testbed, &case).await?;
         for name in &case.files.names {
             fs::copy(case.files.dir.join(name), folder.join(name))?;
         }
@@ -94,7 +98,9 @@ impl FtpsSite {
 
     /// Returns the seconds of one session with these commands.
     async fn lftp(&self, host: Ipv4Addr, commands: &str, dir: &Path) -> Result<f64> {
-        let (user, password, port) = (Vsftpd::USER, Vsftpd::PASSWORD, self.server.port);
+        let user = Vsftpd::USER;
+        let password = Vsftpd::PASSWORD;
+        let port = self.server.port;
         // `lftp` connects only when a command needs the server.
         let script =
             format!("{LFTP_SETTINGS}\nopen -u '{user},{password}' ftp://{host}:{port}\nquote NOOP\n{commands}\n");
@@ -125,7 +131,8 @@ pub(in crate::compare) async fn measure_ours(testbed: &Testbed, dir: &Path, size
     let verified = site.send(testbed, large).await?;
     let uploaded = site.send(testbed, FtpsCase { name: "upload", settings: &["skip_checksum=true"], ..large }).await?;
     let downloaded = site.fetch(testbed, FtpsCase { name: "download", ..large }, &dir.join("downloaded")).await?;
-    let (files, megabytes) = (sizes.site_files as f64, (sizes.send_mib << 20) as f64 / 1e6);
+    let files = sizes.site_files as f64;
+    let megabytes = (sizes.send_mib << 20) as f64 / 1e6;
     let mut values = Values::new();
     for (case, spent) in [("send", sent), ("any_order", unordered), ("connections", parallel), ("fetch", fetched)] {
         values.insert(format!("ftps_{case}_per_s"), files / spent.seconds);
@@ -139,12 +146,14 @@ pub(in crate::compare) async fn measure_ours(testbed: &Testbed, dir: &Path, size
 
 /// `lftp` renames each small file, as the `send` step does. It neither reads files back nor syncs what it fetches.
 pub(in crate::compare) async fn measure_lftp(dir: &Path, sizes: &Sizes) -> Result<RoundResult> {
-    let (site, sample) = (FtpsSite::start(sizes).await?, sizes.script_files.min(sizes.site_files));
+    let site = FtpsSite::start(sizes).await?;
+    let sample = sizes.script_files.min(sizes.site_files);
     let small = Originals::make(dir.join("small"), sample, SMALL_BYTES)?;
     let large = Originals::make(dir.join("large"), 1, sizes.send_mib << 20)?;
     let mut seconds = Vec::new();
     for (name, host, files) in [("small", DISTANT, &small), ("large", NEAR, &large)] {
-        let (sent, fetched) = (site.folder(name)?, dir.join(format!("fetched-{name}")));
+        let sent = site.folder(name)?;
+        let fetched = dir.join(format!("fetched-{name}"));
         let put = |file: &String| format!("put '{}/{file}' -o {file}.tmp; mv {file}.tmp {file}\n", files.dir.display());
         let puts = files.names.iter().map(put).collect::<Vec<_>>().concat();
         let send_s = site.lftp(host, &format!("cd {name}\n{puts}"), dir).await?;

@@ -34,7 +34,8 @@ struct Spent {
 }
 
 async fn timed(testbed: &Testbed, work: impl Future<Output = Result<()>>) -> Result<Spent> {
-    let (meter, begun) = (Meter::start(testbed.process_ids())?, Instant::now());
+    let meter = Meter::start(testbed.process_ids())?;
+    let begun = Instant::now();
     work.await?;
     Ok(Spent { seconds: begun.elapsed().as_secs_f64(), nodes_s: meter.stop()?.nodes_s })
 }

@@ -35,7 +35,8 @@ impl Relay {
     /// Like [`Self::start`], but listens on the given address.
     pub(super) async fn start_at(address: SocketAddr, target_port: u16, round_trip: Duration) -> Result<Self> {
         let listener = TcpListener::bind(address).await?;
-        let (port, connections) = (listener.local_addr()?.port(), Arc::new(AtomicU64::new(0)));
+        let port = listener.local_addr()?.port();
+        let connections = Arc::new(AtomicU64::new(0));
         let counted = Arc::clone(&connections);
         let mut listening = JoinSet::new();
         listening.spawn(async move {
@@ -59,7 +60,8 @@ async fn forward(near: TcpStream, target_port: u16, delay: Duration) -> io::Resu
     let far = TcpStream::connect((Ipv4Addr::LOCALHOST, target_port)).await?;
     near.set_nodelay(true)?;
     far.set_nodelay(true)?;
-    let ((from_near, to_near), (from_far, to_far)) = (near.into_split(), far.into_split());
+    let (from_near, to_near) = near.into_split();
+    let (from_far, to_far) = far.into_split();
     tokio::try_join!(copy_later(from_near, to_far, delay), copy_later(from_far, to_near, delay)).map(|_| ())
 }
 

@@ -86,8 +86,8 @@ async fn add_schedules(testbed: &Testbed, sizes: &Sizes) -> Result<()> {
         let times = json!({ "type": "schedule", "every": format!("{interval_seconds}s") });
         let fetch = json!({ "type": "fetch", "site": SITE, "folder": number.to_string() });
         let change: RouteChange = serde_json::from_value(json!({ "steps": [times, fetch] }))?;
-        let (account, kind) =
-            (format!("poller-{}", number / SCHEDULES_OF_ACCOUNT), format!("file.scheduled.look-{number}"));
+        let account = format!("poller-{}", number / SCHEDULES_OF_ACCOUNT);
+        let kind = format!("file.scheduled.look-{number}");
         client.put_route(&account, Some(&kind), &change, None).await?;
         Ok(())
     })

@@ -41,14 +41,16 @@ impl Originals {
 
     /// The folder must hold these files and nothing else.
     pub(super) fn check(&self, folder: &Path) -> Result<()> {
-        let (found, count) = (fs::read_dir(folder)?.count(), self.names.len());
+        let found = fs::read_dir(folder)?.count();
+        let count = self.names.len();
         ensure!(found == count, "{} has {found} files instead of {count}", folder.display());
         self.names.iter().try_for_each(|name| check_copy(&self.dir.join(name), &folder.join(name)))
     }
 
     /// The commands of a script that hides each file until it is complete, as the `send` step does.
     fn put_and_rename(&self, folder: &Path) -> String {
-        let (from, to) = (self.dir.display(), folder.display());
+        let from = self.dir.display();
+        let to = folder.display();
         let lines = |name: &String| format!("put {from}/{name} {to}/{name}.tmp\nrename {to}/{name}.tmp {to}/{name}\n");
         self.names.iter().map(lines).collect::<Vec<_>>().concat()
     }
@@ -58,7 +60,8 @@ pub(in crate::compare) async fn measure_ours(testbed: &Testbed, dir: &Path, size
     let site = DistantSite::start(dir, sizes).await?;
     let small = Originals::make(dir.join("small"), sizes.site_files, SMALL_BYTES)?;
     let large = Originals::make(dir.join("large"), 1, sizes.send_mib << 20)?;
-    let (files, megabytes) = (sizes.site_files as f64, (sizes.send_mib << 20) as f64 / 1e6);
+    let files = sizes.site_files as f64;
+    let megabytes = (sizes.send_mib << 20) as f64 / 1e6;
     let (routed, logins) = send_by_route(testbed, &site, &small).await?;
     let sent = send(testbed, &site, "send", &small).await?;
     let fetched = fetch(testbed, &site, &small, &dir.join("fetched")).await?;
@@ -76,7 +79,8 @@ pub(in crate::compare) async fn measure_ours(testbed: &Testbed, dir: &Path, size
 }
 
 async fn send(testbed: &Testbed, site: &DistantSite, name: &str, files: &Originals) -> Result<Spent> {
-    let (_relay, account) = (site.add_to(testbed, name).await?, CaseAccount::add(testbed, name).await?);
+    let _relay = site.add_to(testbed, name).await?;
+    let account = CaseAccount::add(testbed, name).await?;
     files.upload(&account).await?;
     let spent = account.run(&["select", &format!("send site={name}")]).await?;
     files.check(&site.folder(name)?)?;
@@ -85,7 +89,8 @@ async fn send(testbed: &Testbed, site: &DistantSite, name: &str, files: &Origina
 
 /// Uploads the files one after the other. Returns the time until the last one is sent, and the number of logins at the site.
 async fn send_by_route(testbed: &Testbed, site: &DistantSite, files: &Originals) -> Result<(Spent, u64)> {
-    let (relay, account) = (site.add_to(testbed, "route").await?, CaseAccount::add(testbed, "route").await?);
+    let relay = site.add_to(testbed, "route").await?;
+    let account = CaseAccount::add(testbed, "route").await?;
     testbed.cluster.command(0, &["route", "set", "route", "--step", "send site=route"]).await?;
     let queue = Queue::of(testbed)?;
     let goal = queue.statistics().await?.completed_total + files.names.len() as u64;
@@ -99,7 +104,8 @@ async fn send_by_route(testbed: &Testbed, site: &DistantSite, files: &Originals)
 }
 
 async fn fetch(testbed: &Testbed, site: &DistantSite, files: &Originals, copies: &Path) -> Result<Spent> {
-    let (_relay, account) = (site.add_to(testbed, "fetch").await?, CaseAccount::add(testbed, "fetch").await?);
+    let _relay = site.add_to(testbed, "fetch").await?;
+    let account = CaseAccount::add(testbed, "fetch").await?;
     let folder = site.folder("fetch")?;
     for name in &files.names {
         fs::copy(files.dir.join(name), folder.join(name))?;
@@ -122,7 +128,9 @@ pub(in crate::compare) async fn measure_script(dir: &Path, sizes: &Sizes) -> Res
     let sample = sizes.script_files.min(sizes.site_files);
     let small = Originals::make(dir.join("small"), sample, SMALL_BYTES)?;
     let large = Originals::make(dir.join("large"), 1, sizes.send_mib << 20)?;
-    let (sent, sent_large, fetched) = (site.folder("send")?, site.folder("large")?, dir.join("fetched"));
+    let sent = site.folder("send")?;
+    let sent_large = site.folder("large")?;
+    let fetched = dir.join("fetched");
     fs::create_dir_all(&fetched)?;
     let session = async |batch: String| seconds_of(&mut client.command("script", &batch)?).await;
 

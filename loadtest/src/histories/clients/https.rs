@@ -31,7 +31,8 @@ impl Drop for Put {
 async fn answer(request: RequestBuilder) -> ClientResult<Bytes> {
     let lost = |error: reqwest::Error| no_answer(format!("{:#}", anyhow::Error::from(error.without_url())));
     let response = request.send().await.map_err(lost)?;
-    let (status, body) = (response.status(), response.bytes().await.map_err(lost)?);
+    let status = response.status();
+    let body = response.bytes().await.map_err(lost)?;
     if status.is_success() {
         return Ok(body);
     }

@@ -137,7 +137,8 @@ impl SftpClient {
         let handle = self.call(OPEN, &[&string(name), &FLAG_READ.to_be_bytes(), &NO_ATTRIBUTES]).await?;
         let mut contents = Vec::new();
         let read = loop {
-            let (offset, length) = (contents.len() as u64, 4 * REQUEST_BYTES as u32);
+            let offset = contents.len() as u64;
+            let length = 4 * REQUEST_BYTES as u32;
             match self.call(READ, &[&handle, &offset.to_be_bytes(), &length.to_be_bytes()]).await {
                 Ok(data) if data.len() > 4 => contents.extend_from_slice(&data[4..]),
                 end => break end,

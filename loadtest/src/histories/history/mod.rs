@@ -114,8 +114,12 @@ impl History {
     async fn remove(&mut self, name: Name, choice: Choice, is_rename: bool) -> Result<()> {
         let way = self.partner.way(choice);
         let Some(mut connection) = self.connect(way, None).await? else { return Ok(()) };
-        let (path, other, sees_parts) = (self.path(name), self.path(1 - name), way.protocol != Protocol::Https);
-        let (partner, since, client) = (&self.partner, connection.since, &mut connection.client);
+        let path = self.path(name);
+        let other = self.path(1 - name);
+        let sees_parts = way.protocol != Protocol::Https;
+        let partner = &self.partner;
+        let since = connection.since;
+        let client = &mut connection.client;
         let (change, counted, text, answer) = if is_rename {
             let answer = partner.ask(way, self.patience, client.rename(&path, &other)).await;
             let text = format!("rename {} to {}", NAMES[name], NAMES[1 - name]);
@@ -195,7 +199,8 @@ impl History {
     /// Describes the violated guarantee, all steps leading up to it, and what the reference expects.
     pub(crate) fn report(&self, breach: &anyhow::Error) -> String {
         let expected = |name: Name| format!("expected under {}: {}", NAMES[name], self.reference.expectation(name));
-        let (number, story) = (self.number, self.story.join("\n"));
+        let number = self.number;
+        let story = self.story.join("\n");
         format!("history {number}: {breach:#}\n{story}\n{}\n{}\n", expected(0), expected(1))
     }
 }

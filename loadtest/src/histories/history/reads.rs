@@ -97,7 +97,8 @@ impl History {
         name: Name,
         label: &str,
     ) -> Result<Option<Option<usize>>> {
-        let (way, path) = (connection.way, self.path(name));
+        let way = connection.way;
+        let path = self.path(name);
         let answer = self.partner.ask(way, self.patience, connection.client.size(&path)).await;
         connection.asked.insert(path);
         let text = answer.as_ref().map_or_else(Failure::to_string, u64::to_string);
@@ -110,7 +111,8 @@ impl History {
     }
 
     async fn download(&mut self, connection: &mut Connection, name: Name) -> ClientResult<Vec<u8>> {
-        let (way, path) = (connection.way, self.path(name));
+        let way = connection.way;
+        let path = self.path(name);
         let answer = self.partner.ask(way, self.patience, connection.client.download(&path)).await;
         let text = match &answer {
             Ok(bytes) => self.reference.version_with(name, bytes).unwrap_or_else(|| describe(bytes, &self.sources)),
@@ -135,7 +137,8 @@ impl History {
             self.partner.release(connection, &Ok(()));
             return Ok(Verdict::Stale);
         }
-        let (answer, since) = (self.download(&mut connection, name).await, connection.since);
+        let answer = self.download(&mut connection, name).await;
+        let since = connection.since;
         self.partner.release(connection, &answer);
         match answer {
             Ok(bytes) if self.partner.faults.touches(begun) && self.reference.version_with(name, &bytes).is_some() => {

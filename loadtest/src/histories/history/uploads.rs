@@ -38,7 +38,9 @@ pub(super) struct Upload {
 
 impl History {
     pub(super) async fn prepare(&mut self, id: TransferId, plan: UploadPlan) -> Result<()> {
-        let (name, way, path) = (plan.name, self.partner.way(plan.choice), self.path(plan.name));
+        let name = plan.name;
+        let way = self.partner.way(plan.choice);
+        let path = self.path(plan.name);
         let unasked = (plan.action == Action::Append).then_some(path.as_str());
         let Some(connection) = self.connect(way, unasked).await? else { return Ok(()) };
         let earlier = self.latest_puts[name].filter(|_| matches!(plan.action, Action::Repeat | Action::Resume));
@@ -51,7 +53,8 @@ impl History {
             Action::PutInPlace if can_cover => (Purpose::Overwrite, OpenMode::At(0)),
             _ => (Purpose::Overwrite, OpenMode::Truncate),
         };
-        let (piece, prepared) = (source.from(0), Instant::now());
+        let piece = source.from(0);
+        let prepared = Instant::now();
         let upload = Upload { connection, name, purpose, opening, piece, sent_to: 0, prepared };
         if plan.action == Action::AppendAtSize || plan.action == Action::Resume && earlier.is_some() {
             return self.ask_size(id, upload, plan).await;
@@ -62,7 +65,9 @@ impl History {
 
     /// Decides from the reported size how to continue, as `curl -C -` and `reput` do.
     async fn ask_size(&mut self, id: TransferId, mut upload: Upload, plan: UploadPlan) -> Result<()> {
-        let (name, source, is_resume) = (upload.name, upload.piece.source, plan.action == Action::Resume);
+        let name = upload.name;
+        let source = upload.piece.source;
+        let is_resume = plan.action == Action::Resume;
         let Some(size) = self.size(&mut upload.connection, name, &format!("#{id} ")).await? else { return Ok(()) };
         let may_be_stale = self.partner.faults.touches(upload.prepared);
         ensure!(self.reference.begin_at_size(id, name, size, may_be_stale), "the reported size is wrong");
@@ -88,7 +93,9 @@ impl History {
     pub(super) async fn open(&mut self, id: TransferId) -> Result<()> {
         let Some(mut upload) = self.uploads.remove(&id) else { return Ok(()) };
         let Upload { name, purpose, opening, piece, .. } = upload;
-        let (way, path, client) = (upload.connection.way, self.path(name), &mut upload.connection.client);
+        let way = upload.connection.way;
+        let path = self.path(name);
+        let client = &mut upload.connection.client;
         let overwrites = matches!(purpose, Purpose::Overwrite | Purpose::Restart);
         // Without truncation, the server cannot tell that this is an overwrite until the first write.
         let first = Piece { to: piece.from + usize::from(overwrites && opening != OpenMode::Truncate), ..piece };
@@ -145,7 +152,8 @@ impl History {
     async fn send_to(&mut self, id: TransferId, to: usize) -> Result<()> {
         let Some(mut upload) = self.uploads.remove(&id) else { return Ok(()) };
         if to > upload.sent_to {
-            let (way, piece) = (upload.connection.way, Piece { from: upload.sent_to, to, ..upload.piece });
+            let way = upload.connection.way;
+            let piece = Piece { from: upload.sent_to, to, ..upload.piece };
             upload.sent_to = to;
             self.reference.sent(piece);
             let answer = self.partner.ask(way, self.patience, upload.connection.client.send(piece.bytes())).await;
@@ -162,7 +170,9 @@ impl History {
         let Some(end) = self.uploads.get(&id).map(|upload| upload.piece.to) else { return Ok(()) };
         self.send_to(id, end).await?;
         let Some(mut upload) = self.uploads.remove(&id) else { return Ok(()) };
-        let (way, name, commit) = (upload.connection.way, upload.name, Change::Commit(id, upload.piece));
+        let way = upload.connection.way;
+        let name = upload.name;
+        let commit = Change::Commit(id, upload.piece);
         let answer = self.partner.ask(way, self.patience, upload.connection.client.finish()).await;
         self.note_answer(way, &format!("#{id} finish"), &answer);
         if answer.is_err() && upload.purpose == Purpose::Restart && way.protocol == Protocol::Sftp {

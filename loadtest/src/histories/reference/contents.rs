@@ -80,7 +80,8 @@ impl fmt::Display for Contents {
 
 /// Describes the pieces that make up the downloaded bytes. A piece starts either at 0, as in an append, or at its offset, as in a resume.
 pub(in crate::histories) fn describe(bytes: &[u8], sources: &[Source]) -> String {
-    let (mut pieces, mut offset) = (Contents::default(), 0);
+    let mut pieces = Contents::default();
+    let mut offset = 0;
     while offset < bytes.len() {
         let agreeing = |piece: Piece| {
             let length = piece.bytes().iter().zip(&bytes[offset..]).take_while(|(one, other)| one == other).count();

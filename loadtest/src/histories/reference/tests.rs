@@ -32,7 +32,8 @@ fn only_the_first_of_two_appends_may_succeed() {
     let mut reference = with_old_file();
     reference.begin_append(1, 0);
     reference.begin_append(2, 0);
-    let (first, second) = (Change::Commit(1, LINE.from(0)), Change::Commit(2, NEW.from(0)));
+    let first = Change::Commit(1, LINE.from(0));
+    let second = Change::Commit(2, NEW.from(0));
     assert!(!reference.may_refuse(first) && reference.acknowledged(first));
     assert!(reference.may_refuse(second) && !reference.acknowledged(second));
     assert!(!reference.saw_file(0, &LINE.from(0).bytes()), "the append has replaced the file");
@@ -54,7 +55,8 @@ fn a_resume_must_not_continue_the_old_file() {
 
 #[test]
 fn a_partial_upload_hides_the_old_file_only_from_sftp_and_ftps() {
-    let (mut reference, old) = (with_part(), OLD.from(0).bytes());
+    let mut reference = with_part();
+    let old = OLD.from(0).bytes();
     assert!(!reference.saw_file(0, &old) && reference.may_be_current(0, &old) && !reference.saw_no_file(0));
     assert!(!reference.acknowledged(Change::Rename { from: 0, sees_parts: true }));
     reference.begin_append(1, 0);
@@ -82,7 +84,8 @@ fn an_append_at_a_stale_size_cannot_succeed() {
 
 #[test]
 fn an_unacknowledged_change_may_take_effect_later_but_only_once() {
-    let (mut reference, deletion) = (with_old_file(), Change::Delete { name: 0, sees_parts: true });
+    let mut reference = with_old_file();
+    let deletion = Change::Delete { name: 0, sees_parts: true };
     assert!(!reference.saw_size(0, None));
     reference.unknown(deletion);
     assert_eq!(reference.expectation(0), "A[0..100]; or no file");

@@ -91,7 +91,8 @@ async fn serve(acceptor: TlsAcceptor, stream: TcpStream, behaviour: Behaviour, e
     let head = b"HTTP/1.1 200 OK\r\nContent-Type: application/x-ndjson\r\nTransfer-Encoding: chunked\r\n\r\n";
     stream.write_all(head).await?;
     stream.flush().await?;
-    let (mut read, mut answered) = (0, 0);
+    let mut read = 0;
+    let mut answered = 0;
     loop {
         let chunk = read_chunk(&mut stream).await?;
         if chunk.is_empty() {

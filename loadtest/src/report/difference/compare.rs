@@ -140,7 +140,8 @@ mod tests {
 
     #[test]
     fn changes_are_rated_as_better_or_worse() {
-        let (before, mut after) = (sample::run(), sample::run());
+        let before = sample::run();
+        let mut after = sample::run();
         after.loads[0].totals.acknowledged *= 2;
         after.loads[0].latency.as_mut().unwrap().p99_ms = 24.0;
         (after.loads[0].totals.refused, after.loads[0].totals.unknown) = (0, 0);
@@ -165,7 +166,8 @@ mod tests {
 
     #[test]
     fn loads_and_nodes_missing_from_the_other_run_are_listed() {
-        let (mut before, mut after) = (sample::run(), sample::run());
+        let mut before = sample::run();
+        let mut after = sample::run();
         before.loads[0].name = "downloads".to_owned();
         after.nodes.truncate(2);
         let difference = difference(&before, &after);
@@ -176,8 +178,11 @@ mod tests {
 
     #[test]
     fn different_conditions_produce_warnings() {
-        let (before, mut after) = (sample::run(), sample::run());
-        (after.scenario, after.seed, after.duration_s) = ("burst".to_owned(), 8, 40.0);
+        let before = sample::run();
+        let mut after = sample::run();
+        after.scenario = "burst".to_owned();
+        after.seed = 8;
+        after.duration_s = 40.0;
         after.machine.processors = 4;
         assert_eq!(
             difference(&before, &after).warnings,
@@ -196,7 +201,8 @@ mod tests {
         assert!(difference.loads.is_empty() && difference.nodes.is_empty());
         assert_eq!(difference.after.only_here.len(), 5);
         let mut timeless = sample::run();
-        (timeless.duration_s, timeless.warm_up_s) = (0.0, 0.0);
+        timeless.duration_s = 0.0;
+        timeless.warm_up_s = 0.0;
         let rate = &super::difference(&timeless, &sample::run()).loads[0].figures[0];
         assert_eq!((rate.before, rate.ratio, rate.verdict), (None, None, Verdict::Unknown));
     }

@@ -52,7 +52,8 @@ impl Figure {
         before: Option<f64>,
         after: Option<f64>,
     ) -> Self {
-        let (before, after) = (before.filter(|value| value.is_finite()), after.filter(|value| value.is_finite()));
+        let before = before.filter(|value| value.is_finite());
+        let after = after.filter(|value| value.is_finite());
         let (ratio, verdict) = match (before, after) {
             (Some(before), Some(after)) => {
                 let ratio = after / before;

@@ -68,7 +68,8 @@ mod tests {
 
     #[test]
     fn the_text_shows_figures_warnings_and_missing_items() {
-        let (before, mut after) = (sample::run(), sample::run());
+        let before = sample::run();
+        let mut after = sample::run();
         after.seed = 8;
         after.loads[0].latency.as_mut().unwrap().p50_ms = 2.0;
         after.loads[1].name = "messages".to_owned();

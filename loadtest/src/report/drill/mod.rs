@@ -164,7 +164,8 @@ pub(crate) fn json(drill: &DrillRecord) -> Result<String> {
         drill: &'a DrillRecord,
     }
 
-    let (passed, is_goal_met) = (drill.has_passed(), drill.is_goal_met());
+    let passed = drill.has_passed();
+    let is_goal_met = drill.is_goal_met();
     let judged = Judged { verdict: drill.verdict(), passed, is_goal_met, checks: drill.checks(), drill };
     Ok(serde_json::to_string_pretty(&judged).context("cannot encode the drill")? + "\n")
 }

@@ -60,7 +60,8 @@ impl DrillRecord {
                 if found.is_empty() { evidence } else { format!("{} findings: {}", found.len(), examples(&found)) };
             Check { name: name.to_owned(), passed: found.is_empty(), detail }
         };
-        let (restored, held) = (sum(|one| one.restored), sum(|one| one.held));
+        let restored = sum(|one| one.restored);
+        let held = sum(|one| one.held);
         let promotions = format!("{} of {} promotions", self.restores.len(), self.promotions_planned);
         let arrivals =
             format!("{} files, of which {} were named", sum(|one| one.acknowledged), sum(|one| one.named.len() as u64));

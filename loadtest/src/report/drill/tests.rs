@@ -122,7 +122,8 @@ fn a_long_wait_misses_the_goal_but_loses_nothing() {
 
 #[test]
 fn the_files_name_a_loss_and_are_never_replaced() {
-    let (folder, mut drill) = (tempfile::tempdir().unwrap(), clean());
+    let folder = tempfile::tempdir().unwrap();
+    let mut drill = clean();
     drill.rounds[0].verified.files_lost = vec!["<a>.bin (byte 7 differs)".to_owned()];
     prepare_folder(folder.path()).unwrap();
     write(&drill, folder.path()).unwrap();

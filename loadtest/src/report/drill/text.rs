@@ -57,7 +57,8 @@ fn lost(round: &RoundRecord) -> usize {
 
 /// The circumstances of the drill, as names and values.
 pub(in crate::report) fn facts(drill: &DrillRecord) -> Vec<(&'static str, String)> {
-    let (machine, gib) = (&drill.machine, number(drill.machine.memory_mib as f64 / 1024.0));
+    let machine = &drill.machine;
+    let gib = number(drill.machine.memory_mib as f64 / 1024.0);
     let started = drill.started_at.get(..19).unwrap_or(&drill.started_at).replacen('T', " ", 1);
     let mut facts = vec![
         ("Started", format!("{started} UTC")),

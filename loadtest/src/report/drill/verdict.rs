@@ -14,7 +14,8 @@ impl RoundRecord {
 
     /// The reason why the round proves nothing about the loss of a zone, although it reached the end of its fault.
     fn lack_of_effect(&self) -> Option<String> {
-        let (effect, zone) = (self.effect?, &self.zone);
+        let effect = self.effect?;
+        let zone = &self.zone;
         let reason = if effect.acknowledged_by_lost_zone > 0 {
             format!("zone {zone} acknowledged {} uploads during the fault", effect.acknowledged_by_lost_zone)
         } else if !effect.is_declared_lost {

@@ -95,7 +95,9 @@ fn an_empty_run_still_has_a_page() {
     assert!(!html.contains("<svg class=\"chart"));
 
     let mut timeless = sample::run();
-    (timeless.duration_s, timeless.warm_up_s, timeless.drain_s) = (0.0, 0.0, Some(0.0));
+    timeless.duration_s = 0.0;
+    timeless.warm_up_s = 0.0;
+    timeless.drain_s = Some(0.0);
     html_of(&timeless);
 
     let mut single = sample::run();

@@ -104,7 +104,8 @@ impl ActionRunner {
 
     async fn put_back(&self, number: u16) -> Result<()> {
         let own = self.own()?;
-        let (dir, copies) = (own.node(number, |node| Ok(node.dir.clone()))?, own.dir().join("copies"));
+        let dir = own.node(number, |node| Ok(node.dir.clone()))?;
+        let copies = own.dir().join("copies");
         let copy_of = copies.join(number.to_string());
         ensure!(copy_of.is_dir(), "there is no copy of node {number}: run 'back-up' first");
         // Keep the harness's log of the process.

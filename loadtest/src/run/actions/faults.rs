@@ -26,14 +26,16 @@ impl ActionRunner {
     pub(super) async fn pause(&self, which: NodeSelector, for_s: f64) -> Result<()> {
         let held = self.hold(which).await?;
         let text = format!("freeze {}", held.name);
-        let (begin, end) = (|node: &mut LocalNode| node.pause(), |node: &mut LocalNode| node.resume());
+        let begin = |node: &mut LocalNode| node.pause();
+        let end = |node: &mut LocalNode| node.resume();
         self.interrupt(&held, text, for_s, begin, end).await
     }
 
     pub(super) async fn cut(&self, which: NodeSelector, for_s: f64) -> Result<()> {
         let held = self.hold(which).await?;
         let text = format!("cut off {}", held.name);
-        let (begin, end) = (|node: &mut LocalNode| node.cut(), |node: &mut LocalNode| node.join());
+        let begin = |node: &mut LocalNode| node.cut();
+        let end = |node: &mut LocalNode| node.join();
         self.interrupt(&held, text, for_s, begin, end).await
     }
 
@@ -53,7 +55,8 @@ impl ActionRunner {
         begin: impl FnOnce(&mut LocalNode) -> Result<()>,
         end: impl FnOnce(&mut LocalNode) -> Result<()>,
     ) -> Result<()> {
-        let (mark, from) = (self.marks.note(text), Instant::now());
+        let mark = self.marks.note(text);
+        let from = Instant::now();
         let host = self.own()?.node(held.number, |node| Ok(node.host()))?;
         self.own()?.node(held.number, begin)?;
         last(for_s).await;

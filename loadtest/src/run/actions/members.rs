@@ -52,7 +52,8 @@ impl ActionRunner {
 
     pub(super) async fn leave(&self, which: NodeSelector) -> Result<()> {
         let held = self.hold(which).await?;
-        let (own, number) = (self.own()?, held.number);
+        let own = self.own()?;
+        let number = held.number;
         let id = self.id_of(number).await?;
         let mark = self.marks.note(format!("{} leaves", held.name));
         let text = id.0.to_string();

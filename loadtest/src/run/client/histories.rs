@@ -23,7 +23,8 @@ pub(crate) struct Histories {
 
 impl LoadClient {
     pub(super) async fn play_history(&self, number: u64) -> End {
-        let (begun, account) = (Instant::now(), self.account(number));
+        let begun = Instant::now();
+        let account = self.account(number);
         // The timeline may disturb the cluster at any moment, so no single refusal is a breach.
         let new = || Arc::new(FilePartner::new(self.target.clone(), account.clone(), Arc::new(Period::endless())));
         let partner = Arc::clone(self.histories.lock().partners.entry(account.clone()).or_insert_with(new));

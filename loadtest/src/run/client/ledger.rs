@@ -75,7 +75,8 @@ mod tests {
 
     #[test]
     fn acknowledgements_between_backup_and_restore_are_not_verified() {
-        let (mut ledger, begun) = (Ledger::default(), Instant::now());
+        let mut ledger = Ledger::default();
+        let begun = Instant::now();
         ledger.acknowledge(0, begun, Receipt::File);
         ledger.acknowledge(1, begun, Receipt::Event(70));
         let mark = ledger.mark();

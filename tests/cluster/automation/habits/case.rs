@@ -342,7 +342,8 @@ impl Case {
 
     /// Adds a link to a file, to a folder, to its own folder, or to nothing.
     fn add_link(&mut self, random: &mut ChaCha8Rng) {
-        let (base, label) = (HabitServer::BASE, format!("file{}", self.files.len()));
+        let base = HabitServer::BASE;
+        let label = format!("file{}", self.files.len());
         let (name, target) = pick(
             random,
             &[(&*label, "archive/target"), ("linked", "archive"), ("loop", base), ("dangling", "nothing")],

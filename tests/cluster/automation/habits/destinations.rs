@@ -11,7 +11,8 @@ async fn hanging_sites_that_outnumber_the_workers_delay_no_other_destination() -
     let mut scene = Scene::with_files(0).await?;
     scene.run("param set Cluster.ThreadPools.ThreadPool.GeneralMessageProcessing.maxThreads 1").await?;
     scene.partner("bob", &[]).await?;
-    let (hanging, good) = (scene.sender("hanging", "timeout=5m", &[]).await?, scene.sender("good", "", &[]).await?);
+    let hanging = scene.sender("hanging", "timeout=5m", &[]).await?;
+    let good = scene.sender("good", "", &[]).await?;
     hanging.hold(0, HeldPart::Answer);
     let send = "send sites=hanging,good accounts=bob folders=good=in,bob=new";
     scene.run(&format!("route set alice --step '{send}' --step delete")).await?;
@@ -37,7 +38,8 @@ async fn hanging_sites_that_outnumber_the_workers_delay_no_other_destination() -
 #[tokio::test]
 async fn a_failed_destination_keeps_its_order_and_numbers_and_is_retried_alone() -> Result<()> {
     let scene = Scene::with_files(0).await?;
-    let (strict, good) = (scene.sender("strict", "in_order", &[]).await?, scene.sender("good", "", &[]).await?);
+    let strict = scene.sender("strict", "in_order", &[]).await?;
+    let good = scene.sender("good", "", &[]).await?;
     let steps = "--step 'send site=strict sites=good name=P{counter}' --step on-failure --step 'copy folder=failed'";
     scene.run(&format!("route set alice {steps}")).await?;
     strict.put("box/P1", "an earlier file");

@@ -130,7 +130,8 @@ async fn a_node_that_wakes_up_changes_nothing_at_a_server() -> Result<()> {
         cases.extend(holds.map(|hold| FreezeCase { hold: Some(hold), ..case }));
     }
     let cases: Vec<_> = cases.into_iter().step_by(if wants_all() { 1 } else { SAMPLE_STRIDE }).collect();
-    let (mut breaches, mut held) = (Vec::new(), 0);
+    let mut breaches = Vec::new();
+    let mut held = 0;
     for (number, batch) in cases.chunks(CASES_PER_FREEZE).enumerate() {
         held += scene.freeze_during(&format!("batch{number}"), batch, &mut breaches).await?;
     }
@@ -207,7 +208,8 @@ impl Scene {
     async fn begin_cases(&self, prefix: &str, cases: &[FreezeCase]) -> Result<Vec<BegunCase>> {
         let mut begun = Vec::new();
         for (number, &case) in cases.iter().enumerate() {
-            let (name, server) = (format!("{prefix}-{number}"), HabitServer::start(case.kind, &case.habits()).await?);
+            let name = format!("{prefix}-{number}");
+            let server = HabitServer::start(case.kind, &case.habits()).await?;
             case.hold.into_iter().for_each(|(request, part)| server.hold(request, part));
             let step = match case.job {
                 Job::Send | Job::Resume => json!({ "type": "send", "site": name }),
@@ -290,7 +292,8 @@ impl Scene {
     }
 
     async fn breaches_of(&self, one: &BegunCase, mut before: BTreeMap<Vec<u8>, Vec<u8>>) -> Result<Vec<&'static str>> {
-        let (case, mut after) = (one.case, one.server.ledger().remaining);
+        let case = one.case;
+        let mut after = one.server.ledger().remaining;
         // A request that was on its way may leave a temporary file behind.
         if !matches!(case.hold, Some((_, HeldPart::Answer))) {
             for files in [&mut before, &mut after] {

@@ -63,7 +63,8 @@ async fn a_node_that_wakes_up_changes_nothing_in_a_folder() -> Result<()> {
 impl Scene {
     /// Returns false if the step has fewer operations.
     async fn freeze_in_folder(&self, folder: &Path, name: &str, operation: usize) -> Result<bool> {
-        let (sends, file) = (name.starts_with("send"), folder.join("file"));
+        let sends = name.starts_with("send");
+        let file = folder.join("file");
         std::fs::create_dir(folder)?;
         let step = if sends {
             json!({ "type": "send", "site": name })
@@ -75,7 +76,8 @@ impl Scene {
         self.switch_other_nodes("stop").await?;
 
         let watch = Arc::new(inotify::init(CreateFlags::CLOEXEC)?);
-        let (number, shared) = (inotify::add_watch(&*watch, folder, WatchFlags::ALL_EVENTS)?, Arc::clone(&watch));
+        let number = inotify::add_watch(&*watch, folder, WatchFlags::ALL_EVENTS)?;
+        let shared = Arc::clone(&watch);
         let process = self.cluster.nodes[SLEEPER].process_id().and_then(|id| Pid::from_raw(id.cast_signed()));
         let process = process.context("the node has ended")?;
         let watcher = std::thread::spawn(move || freeze_at(&shared, operation, process));

@@ -83,7 +83,8 @@ async fn run_side_by_side(cases: Vec<Case>) -> Result<Vec<String>> {
     ] {
         scene.run(&format!("param set {parameter}")).await?;
     }
-    let (mut begun, mut reports) = (Vec::new(), Vec::new());
+    let mut begun = Vec::new();
+    let mut reports = Vec::new();
     for case in cases {
         match scene.begin_case(&case).await {
             Ok(server) => begun.push((case, server)),
@@ -126,7 +127,8 @@ impl Scene {
         let request = self.cluster.client().request(method, format!("{}/api/v2.0/{path}", node.admin_url()));
         let answer =
             body.iter().fold(request.bearer_auth(token.trim()), |request, body| request.json(body)).send().await?;
-        let (status, text) = (answer.status(), answer.text().await?);
+        let status = answer.status();
+        let text = answer.text().await?;
         ensure!(status.is_success(), "{path}: {status}: {text}");
         Ok(serde_json::from_str(&text)?)
     }
@@ -176,7 +178,8 @@ impl Scene {
     }
 
     async fn begin_case(&self, case: &Case) -> Result<HabitServer> {
-        let (server, name) = (HabitServer::start(case.kind, &case.habits).await?, case.name());
+        let server = HabitServer::start(case.kind, &case.habits).await?;
+        let name = case.name();
         self.add_site_of(case, &server).await?;
         self.set(&format!("accounts/{name}"), json!({ "password": PASSWORD })).await?;
         match case.task {

@@ -100,7 +100,8 @@ async fn a_fault_in_the_middle_of_a_round_changes_neither_the_order_nor_the_numb
 
 #[tokio::test]
 async fn with_in_order_no_file_overtakes_a_failed_one() -> Result<()> {
-    let (scene, unreadable) = (Scene::automated(1, &[]).await?, Habit::Unreadable("strict996"));
+    let scene = Scene::automated(1, &[]).await?;
+    let unreadable = Habit::Unreadable("strict996");
     let server = filled(&scene, "strict", 6, &[unreadable]).await?;
     scene.run("integration change strict in_order=true").await?;
     run(&scene, "strict").await?;

@@ -52,7 +52,8 @@ pub(super) fn breaches(case: &Case, observed: &Observed) -> Vec<String> {
 }
 
 fn of_fetched(case: &Case, observed: &Observed, file: &Sample, deletes: bool, recursive: bool) -> Vec<String> {
-    let (ledger, hash) = (&observed.ledger, sha256(&file.contents));
+    let ledger = &observed.ledger;
+    let hash = sha256(&file.contents);
     let arrivals = observed.transfers.iter().filter(|row| row.sha256 == hash).count();
     let is_stored = observed.files.iter().any(|row| row.sha256 == hash);
     let stays = ledger.remaining.get(&file.path) == Some(&file.contents);

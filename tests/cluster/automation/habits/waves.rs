@@ -62,7 +62,8 @@ async fn a_hundred_files_appear_in_order_with_few_log_entries() -> Result<()> {
     let server = scene.sender("usual", "", &[Habit::ResemblesOpenSsh]).await?;
     let before = scene.node_status(0).await?.consensus.applied_index;
     scene.run_to_end("usual").await?;
-    let (entries, ledger) = (scene.node_status(0).await?.consensus.applied_index - before, server.ledger());
+    let entries = scene.node_status(0).await?.consensus.applied_index - before;
+    let ledger = server.ledger();
     assert_eq!(ledger.renamed, paths(0..100));
     assert!(entries < 100, "{entries} log entries");
     assert!(ledger.handles_max > 1);
@@ -129,7 +130,8 @@ async fn a_fault_anywhere_in_a_wave_needs_no_operator_and_doubles_no_file() -> R
         (Stat, 23, Disconnect, false),
     ];
     for (case, (operation, after, answer, takes_effect)) in cases.into_iter().enumerate() {
-        let (name, fault) = (format!("case{case}"), Fault { operation, after, times: 1, takes_effect, answer });
+        let name = format!("case{case}");
+        let fault = Fault { operation, after, times: 1, takes_effect, answer };
         let server = scene.sender(&name, "", &[Habit::ResemblesOpenSsh, Habit::Fault(fault)]).await?;
         scene.run_to_end(&name).await?;
         let ledger = server.ledger();

@@ -16,7 +16,8 @@ const OLD_FILES: &str =
 
 #[tokio::test]
 async fn an_import_keeps_times_starts_no_route_and_then_takes_only_changes() -> Result<()> {
-    let (scene, folder) = (Scene::automated(1, &[]).await?, tempfile::tempdir()?);
+    let scene = Scene::automated(1, &[]).await?;
+    let folder = tempfile::tempdir()?;
     shell(folder.path(), OLD_FILES).await?;
     scene.run("route set alice --step 'move folder=booked'").await?;
     let nightly = "--step 'select recursive' --step publish=bob:in";
@@ -80,13 +81,16 @@ fn ends_with(code: i32, wanted: &str, output: Result<Output>) {
 
 #[tokio::test]
 async fn handling_files_needs_its_own_right_and_a_second_person_if_chosen() -> Result<()> {
-    let (scene, folder) = (Scene::with_administrator(1, "administrator").await?, tempfile::tempdir()?);
+    let scene = Scene::with_administrator(1, "administrator").await?;
+    let folder = tempfile::tempdir()?;
     scene.partner("alice", &["checksum"]).await?;
     scene.run_with_secret("admin add bob --role administrator --password-stdin", &format!("{ADAS_PASSWORD}\n")).await?;
     shell(folder.path(), &format!("umask 077; echo '{ADAS_PASSWORD}' > password; {OLD_FILES}")).await?;
-    let (node, at) = (&scene.cluster.nodes[0], folder.path().display());
+    let node = &scene.cluster.nodes[0];
+    let at = folder.path().display();
     let run = |user: &str, line: &str| {
-        let (url, ca) = (node.admin_url(), node.authority_file());
+        let url = node.admin_url();
+        let ca = node.authority_file();
         let line = format!("{line} --url {url} --ca {} --user {user} --password-file {at}/password", ca.display());
         flotilla(&line.split(' ').collect::<Vec<_>>())
     };

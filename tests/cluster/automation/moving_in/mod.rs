@@ -58,7 +58,8 @@ impl Move {
         ];
         let script =
             always.iter().chain(stand_ins).fold(commands.join("\n"), |text, (shown, real)| text.replace(shown, real));
-        let (program, config) = (binary().display(), self.scene.cluster.nodes[0].config_file());
+        let program = binary().display();
+        let config = self.scene.cluster.nodes[0].config_file();
         // A file may leave the old server during an import. The imported files are checked at the end.
         let function = format!(
             "flotilla() {{ if [ $1 = import ]; then '{program}' \"$@\" >&2; else '{program}' \"$@\" --config '{}' >&2 || [ $? = 5 -a $1 = file ]; fi; }}",
@@ -73,7 +74,8 @@ impl Move {
     }
 
     async fn prepare(&self) -> Result<()> {
-        let (at, mounted) = (self.traffic.host.folder.path().display(), self.mounted());
+        let at = self.traffic.host.folder.path().display();
+        let mounted = self.mounted();
         let old_files = "for home in home/p??; do mkdir $home/empty; echo paid > $home/in/2019.csv; touch -d 2019-05-01T10:00Z $home/in/2019.csv; chown -R --reference=$home $home; done";
         shell(self.traffic.host.folder.path(), old_files).await?;
         let script = format!(
@@ -107,7 +109,8 @@ impl Move {
 
     /// The routes that take over from the old server's jobs.
     async fn write_own_routes(&self) -> Result<()> {
-        let (inbox, every) = (self.traffic.home(SERVICE.0).join("in"), 2 + self.traffic.partners.len() / 8);
+        let inbox = self.traffic.home(SERVICE.0).join("in");
+        let every = 2 + self.traffic.partners.len() / 8;
         let payments =
             format!("--step 'when folder=in' --step 'send site=old folder={}' --step delete", inbox.display());
         self.scene.run(&format!("route set --shared payments --group old-server {payments}")).await?;
@@ -182,7 +185,8 @@ impl Move {
 
     async fn check_status_and_old_files(&self) -> Result<()> {
         self.follow("Copy the files", &[]).await?;
-        let (status, accounts) = (self.scene.run("migration status --limit all").await?, self.accounts().await?);
+        let status = self.scene.run("migration status --limit all").await?;
+        let accounts = self.accounts().await?;
         let rows: Vec<flotilla_api::PartnerMove> =
             serde_json::from_value(status.get("items").unwrap_or(&status).clone())?;
         for (number, partner) in
@@ -211,7 +215,8 @@ async fn partners_move_in_waves_under_traffic_and_notice_nothing() -> Result<()>
     let moving = Move { scene, traffic };
     moving.prepare().await?;
     let known_hosts = || moving.traffic.partners.iter().map(partners::Partner::known_hosts).collect::<Result<Vec<_>>>();
-    let (known_before, is_moved) = (known_hosts()?, Cell::new(false));
+    let known_before = known_hosts()?;
+    let is_moved = Cell::new(false);
     let whole = async {
         let procedure = async {
             moving.move_logins().await?;

@@ -59,8 +59,8 @@ pub(super) fn names_in(folder: &Path) -> Result<Vec<String>> {
 
 impl Partner {
     pub(super) async fn create(number: usize, parent: &Path) -> Result<Self> {
-        let (id, client) =
-            (format!("p{number:02}"), [Client::Sftp, Client::Lftp, Client::Paramiko, Client::Jsch][number % 4]);
+        let id = format!("p{number:02}");
+        let client = [Client::Sftp, Client::Lftp, Client::Paramiko, Client::Jsch][number % 4];
         let name = AWKWARD_NAMES.get(number).map_or_else(|| id.clone(), |name| (*name).to_owned());
         let password = (client == Client::Lftp || (number / 4).is_multiple_of(2)).then(|| format!("secret{number}"));
         let folder = parent.join(&id);
@@ -173,7 +173,8 @@ pub(super) async fn visit(
         }
         anyhow::Ok(failures)
     };
-    let (mut python, mut java) = (Command::new(PYTHON), Command::new("java"));
+    let mut python = Command::new(PYTHON);
+    let mut java = Command::new("java");
     python.arg(format!("{HERE}/partners.py")).env("PYTHONUTF8", "1");
     java.args([
         "-XX:TieredStopAtLevel=1",

@@ -11,7 +11,8 @@ use super::{Move, RETURNING, SERVICE};
 impl Move {
     /// Retires the only ciphers that JSch has, and narrows the route for payments to one format.
     pub(super) async fn rehearse_and_compare(&self) -> Result<()> {
-        let (file, inbox) = (self.traffic.folder.path().join("change.toml"), self.traffic.home(SERVICE.0).join("in"));
+        let file = self.traffic.folder.path().join("change.toml");
+        let inbox = self.traffic.home(SERVICE.0).join("in");
         let change = format!(
             r#"version = 1
             [parameters]
@@ -27,7 +28,8 @@ impl Move {
         let predicted = |kind| -> BTreeSet<String> {
             report.findings.iter().filter(|found| found.kind == kind).map(|found| found.account.clone()).collect()
         };
-        let (locked_out, unrouted) = (predicted(FindingKind::LockedOut), predicted(FindingKind::NoRoute));
+        let locked_out = predicted(FindingKind::LockedOut);
+        let unrouted = predicted(FindingKind::NoRoute);
         ensure!(report.findings.len() == locked_out.len() + unrouted.len(), "{report:#?}");
         let accounts = self.accounts().await?;
         let accounts_of = |is_meant: &dyn Fn(&Partner) -> bool| -> BTreeSet<String> {

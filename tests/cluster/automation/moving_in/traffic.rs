@@ -55,7 +55,8 @@ fn sorted(names: impl IntoIterator<Item = String>) -> Vec<String> {
 
 impl Traffic {
     pub(super) async fn prepare(count: usize) -> Result<Self> {
-        let (folder, mut partners) = (tempfile::tempdir()?, Vec::new());
+        let folder = tempfile::tempdir()?;
+        let mut partners = Vec::new();
         for number in 0..count {
             partners.push(Partner::create(number, folder.path()).await?);
         }
@@ -93,8 +94,8 @@ impl Traffic {
         for partner in &self.partners {
             fs::create_dir(partner.folder.join(&round))?;
             if business {
-                let (payment, statement) =
-                    (format!("pay-{}-{round}.{}", partner.id, partner.format), format!("{}-{round}.txt", partner.id));
+                let payment = format!("pay-{}-{round}.{}", partner.id, partner.format);
+                let statement = format!("{}-{round}.txt", partner.id);
                 fs::write(partner.folder.join("send").join(&payment), &payment)?;
                 fs::write(self.host.path(&statement), &statement)?;
                 fs::rename(self.host.path(&statement), self.outbox(partner).join(&statement))?;
@@ -150,7 +151,8 @@ impl Traffic {
             for name in names_in(&inbox)?.into_iter().filter(|name| is_complete(name) && name.starts_with("pay-")) {
                 ledger.booked[0].push(take(&inbox, name)?);
             }
-            let (from, to) = (self.outbox(partner), self.home(&partner.id).join("out"));
+            let from = self.outbox(partner);
+            let to = self.home(&partner.id).join("out");
             for name in names_in(&from)?.iter().filter(|_| !ledger.switched_off.contains(&partner.id)) {
                 fs::rename(from.join(name), to.join(name))?;
             }

@@ -71,7 +71,8 @@ async fn download(response: &mut Response, flow: &Flow) -> Outcome<Vec<u8>> {
 
 impl HttpPartner {
     pub(super) fn basic(server: &Server, account: &str) -> Self {
-        let (client, base) = (server.http.clone(), server.node().transfer_url());
+        let client = server.http.clone();
+        let base = server.node().transfer_url();
         Self { client, base, account: account.to_owned(), cookie: None, csrf: String::new() }
     }
 

@@ -95,7 +95,8 @@ impl SftpPartner {
     }
 
     pub(super) async fn perform(&mut self, verb: &str, action: &Action, flow: &Arc<Flow>) -> Outcome {
-        let (path, target) = (&string(&action.path), &string(&action.target));
+        let path = &string(&action.path);
+        let target = &string(&action.target);
         let shown = match verb {
             "STAT" => self.call(STAT, &[path]).await,
             "LSTAT" => self.call(LSTAT, &[path]).await,
@@ -127,7 +128,8 @@ impl SftpPartner {
                 self.close(&handle, result).await
             }
             "copy-data" => {
-                let (from, to) = (self.open(path, FOR_READING).await?, self.open(target, FOR_REPLACING).await?);
+                let from = self.open(path, FOR_READING).await?;
+                let to = self.open(target, FOR_REPLACING).await?;
                 let result = self.call(EXTENDED, &[&string("copy-data"), &from, &[0; 16], &to, &[0; 8]]).await;
                 let result = self.close(&to, result).await;
                 self.close(&from, result).await

@@ -46,7 +46,8 @@ pub(super) fn messages() -> Vec<Vec<u8>> {
 fn open(message: &Document, piece_bytes: usize) -> Result<(Vec<u8>, Verdict), Failure> {
     let policy =
         Policy { must_be_signed: false, must_be_encrypted: false, payload_max_bytes: 100_000, ..Policy::default() };
-    let (mut opener, mut file) = (Opener::new(&message.headers, KEYS.clone(), policy), Vec::new());
+    let mut opener = Opener::new(&message.headers, KEYS.clone(), policy);
+    let mut file = Vec::new();
     for mut piece in message.body.chunks(piece_bytes) {
         while !piece.is_empty() {
             piece = &piece[opener.push(piece, &mut file)..];

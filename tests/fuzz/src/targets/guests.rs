@@ -19,7 +19,8 @@ pub(super) fn links() -> Vec<Vec<u8>> {
 /// Checks that a grant has one address, and that only its digits decide a secret's hash.
 pub(super) fn check_link(input: &[u8]) -> bool {
     let Ok(text) = str::from_utf8(input) else { return false };
-    let (page, hash) = (read_guest_path(text), link_secret_hash(text));
+    let page = read_guest_path(text);
+    let hash = link_secret_hash(text);
     assert!(page.is_none_or(|(id, rest)| text == format!("/guest/{id}/{rest}")), "{text:?} is a second address");
     let digits: String =
         text.rsplit('#').next().unwrap_or_default().chars().filter(char::is_ascii_alphanumeric).collect();

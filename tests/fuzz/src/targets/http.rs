@@ -68,7 +68,8 @@ pub(super) fn if_headers() -> Vec<Vec<u8>> {
 
 /// The lists in a header are alternatives, so repeating the header must change nothing. Each returned lock must be named in the header.
 pub(super) fn check_if_header(input: &[u8]) -> bool {
-    let (state, account) = (State::default(), account());
+    let state = State::default();
+    let account = account();
     let Some((tokens, holds)) = read_if_header(&[input], &state, &account) else { return false };
     if input.len() <= DOUBLED_BYTES_MAX {
         assert_eq!(read_if_header(&[input, input], &state, &account), Some((tokens.repeat(2), holds)));
@@ -98,7 +99,8 @@ pub(super) fn paths() -> Vec<Vec<u8>> {
 
 /// Checks that an accepted path can be stored, and that the URL used for it in responses refers to the same path.
 pub(super) fn check_path(input: &[u8]) -> bool {
-    let (state, account) = (State::default(), account());
+    let state = State::default();
+    let account = account();
     let read = |raw| read_url_path(raw, &state, &account);
     let Some((path, url)) = str::from_utf8(input).ok().and_then(read) else { return false };
     assert_storable(&path);

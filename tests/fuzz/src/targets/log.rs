@@ -85,7 +85,8 @@ fn repair_checksums(segment: &mut [u8]) -> Option<()> {
         Some(())
     };
     repair(segment, 0..60, 60, 0)?;
-    let (salt, sectors) = (number(segment, 12)?, number(segment, 32)? as usize);
+    let salt = number(segment, 12)?;
+    let sectors = number(segment, 32)? as usize;
     let mut at = SEGMENT_HEADER_BYTES;
     if sectors > 0 {
         repair(segment, at..at + 4 * sectors, at + 4 * sectors, 0)?;

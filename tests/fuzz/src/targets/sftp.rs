@@ -31,7 +31,8 @@ fn take_packet<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
 }
 
 pub(super) fn requests() -> Vec<Vec<u8>> {
-    let (path, handle) = (with_length("~/in/../ä/./b.csv".as_bytes()), with_length(&[0, 0, 0, 1]));
+    let path = with_length("~/in/../ä/./b.csv".as_bytes());
+    let handle = with_length(&[0, 0, 0, 1]);
     let upload = [
         packet(1, &[]),
         packet(3, &[&path, &[0, 0, 0, 0x1a], &attributes(5, 0o644)]),

@@ -23,7 +23,8 @@ pub(super) fn answer(state: &mut ServerState, request: &WebRequest) -> WebAnswer
 }
 
 fn carry_out(state: &mut ServerState, request: &WebRequest, operation: Operation) -> Result<WebAnswer, Refusal> {
-    let (path, key) = (&request.path, request.header("idempotency-key"));
+    let path = &request.path;
+    let key = request.header("idempotency-key");
     state.allow(operation, path)?;
     if operation != Operation::Write {
         let file = state.file(path)?;

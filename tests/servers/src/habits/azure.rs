@@ -106,8 +106,8 @@ fn list(state: &ServerState, request: &WebRequest) -> WebAnswer {
         )
     };
     let Some(marker) = request.query.get("marker") else { return page("", "!") };
-    let (prefix, last) =
-        (request.query.get("prefix").map_or(&[][..], Vec::as_slice), decode_path(&String::from_utf8_lossy(marker)));
+    let prefix = request.query.get("prefix").map_or(&[][..], Vec::as_slice);
+    let last = decode_path(&String::from_utf8_lossy(marker));
     let mut entries = state.children(prefix.strip_suffix(b"/").unwrap_or(prefix));
     entries.retain(|(key, _)| *key > last);
     let next = if entries.len() > PAGE_BLOBS { encode_path(&entries[PAGE_BLOBS - 1].0) } else { String::new() };

@@ -20,7 +20,8 @@ const BLOCK_BYTES: u64 = 32 * 1024;
 /// The server's side of TLS, and the fingerprint of its certificate.
 pub(super) static TLS: LazyLock<(TlsAcceptor, String)> = LazyLock::new(|| {
     let identity = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("the name is valid");
-    let (certificate, key) = (identity.cert.der().clone(), identity.signing_key.serialize_der());
+    let certificate = identity.cert.der().clone();
+    let key = identity.signing_key.serialize_der();
     let fingerprint = digest(&SHA256, &certificate).as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
     let builder = ServerConfig::builder().with_no_client_auth();
     let config = builder.with_single_cert(vec![certificate], PrivateKeyDer::Pkcs8(key.into()));
@@ -49,14 +50,16 @@ pub(super) async fn read_command(stream: &mut (impl AsyncBufReadExt + Unpin)) ->
 }
 
 async fn converse(stream: TcpStream, state: SharedState) -> Option<()> {
-    let (mut plain, mut login) = (BufReader::new(stream), FtpLogin::default());
+    let mut plain = BufReader::new(stream);
+    let mut login = FtpLogin::default();
     reply(&mut plain, "220 Ready").await?;
     while read_command(&mut plain).await?.0 == "HOST" {
         login.has_host = true;
         reply(&mut plain, "220 Host accepted").await?;
     }
     reply(&mut plain, "234 Begin TLS").await?;
-    let (mut control, mut passive) = (TLS.0.accept(plain.into_inner()).await.ok()?, None);
+    let mut control = TLS.0.accept(plain.into_inner()).await.ok()?;
+    let mut passive = None;
     loop {
         let (verb, argument) = read_command(&mut control).await?;
         let action = match login.prepare(&state, &verb, &argument) {

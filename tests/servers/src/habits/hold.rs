@@ -75,7 +75,8 @@ pub(super) async fn in_turn<T>(
     carry_out: impl FnOnce(&mut ServerState) -> T,
 ) -> T {
     let hold = Arc::clone(&state.lock().hold);
-    let (number, plan) = (hold.requests.fetch_add(1, SeqCst), *hold.plan.lock());
+    let number = hold.requests.fetch_add(1, SeqCst);
+    let plan = *hold.plan.lock();
     let part = plan.filter(|(at, _)| *at == number).map(|(_, part)| part);
     let is_final_rename = renames_to.is_some_and(|target| !is_temporary(target));
     match (part, plan) {

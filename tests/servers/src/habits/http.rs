@@ -142,7 +142,8 @@ async fn read_request(stream: &mut BufReader<impl AsyncRead + Unpin>) -> Option<
     }
     let mut lines = head.lines();
     let mut words = lines.next()?.split(' ');
-    let (method, target) = (words.next()?.to_owned(), words.next()?);
+    let method = words.next()?.to_owned();
+    let target = words.next()?;
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
     let pairs = query.split('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
     let query = pairs.map(|(name, value)| (name.to_owned(), percent_decode_str(value).collect())).collect();

@@ -91,7 +91,8 @@ impl HabitServer {
         let listener = tokio::spawn(async move {
             let mut connections = JoinSet::new();
             while let Ok((stream, _)) = socket.accept().await {
-                let (state, _) = (Arc::clone(&shared), stream.set_nodelay(true));
+                let state = Arc::clone(&shared);
+                let _ = stream.set_nodelay(true);
                 match kind {
                     ServerKind::Sftp => connections.spawn(ssh::serve(stream, state)),
                     ServerKind::Ftps => connections.spawn(ftps::serve(stream, state)),

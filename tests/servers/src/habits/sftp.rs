@@ -48,7 +48,9 @@ enum Opened {
 
 /// Answers requests until the client or a fault ends the session.
 pub(super) async fn serve(mut stream: impl AsyncRead + AsyncWrite + Unpin, state: SharedState) -> Option<()> {
-    let (mut handles, expiries, mut is_broken) = (Vec::new(), state.lock().expiries, false);
+    let mut handles = Vec::new();
+    let expiries = state.lock().expiries;
+    let mut is_broken = false;
     loop {
         let mut request = vec![0; stream.read_u32().await.ok()? as usize];
         stream.read_exact(&mut request).await.ok()?;
@@ -77,7 +79,8 @@ pub(super) async fn serve(mut stream: impl AsyncRead + AsyncWrite + Unpin, state
         } else {
             is_broken |= kind == packet::REALPATH && state.lock().has(Habit::FailsWhenReused);
             // The target of a rename is the end of its packet.
-            let (rest, handles) = (fields.0.clone(), &mut handles);
+            let rest = fields.0.clone();
+            let handles = &mut handles;
             let renames_to = (kind == packet::RENAME).then_some(&rest[..]);
             match in_turn(&state, renames_to, |state| Turn { state, handles, fields }.answer(kind)).await? {
                 Some(answer) => answer.encode(id),
@@ -182,7 +185,8 @@ impl Turn<'_> {
                 self.state.make_folder(&path).map(done)?
             }
             packet::RENAME => {
-                let (from, to) = (self.path(false)?, self.path(false)?);
+                let from = self.path(false)?;
+                let to = self.path(false)?;
                 let replaces = self.state.has(Habit::RenamesOntoFiles);
                 return Ok(self.state.rename(&from, &to, replaces)?.then_some(()).map(done));
             }
@@ -272,7 +276,8 @@ impl Turn<'_> {
     }
 
     fn open(&mut self) -> Outcome {
-        let (path, flags) = (self.path(true)?, self.fields.u32()?);
+        let path = self.path(true)?;
+        let flags = self.fields.u32()?;
         if flags & OPEN_WRITE == 0 {
             self.state.allow(Operation::Read, &path)?;
             let Entry::File(file) = self.state.entry(&path)? else { return Err(SftpStatus::Failure) };
@@ -297,7 +302,8 @@ impl Turn<'_> {
 
     fn read(&mut self) -> Outcome {
         let Opened::Reading(file) = *self.opened()? else { return Err(SftpStatus::Failure) };
-        let (offset, wanted) = (self.fields.offset()?, self.fields.u32()? as usize);
+        let offset = self.fields.offset()?;
+        let wanted = self.fields.u32()? as usize;
         let has_writer = self.handles.iter().any(|opened| matches!(opened, Opened::Writing(other) if *other == file));
         if self.state.ends_early(offset) || (has_writer && self.state.has(Habit::StoresAtClosing)) {
             return Err(SftpStatus::EndOfFile);
@@ -319,7 +325,8 @@ impl Turn<'_> {
 
     fn write(&mut self) -> Outcome<()> {
         let Opened::Writing(file) = *self.opened()? else { return Err(SftpStatus::Failure) };
-        let (offset, mut data) = (self.fields.offset()?, self.fields.string()?.to_vec());
+        let offset = self.fields.offset()?;
+        let mut data = self.fields.string()?.to_vec();
         if self.state.has(Habit::ConvertsLineEnds) {
             data.iter_mut().filter(|byte| **byte == b'\n').for_each(|byte| *byte = b'\r');
         }

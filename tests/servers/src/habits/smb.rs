@@ -48,7 +48,8 @@ pub(super) fn packed(message: &impl Pack) -> Vec<u8> {
 
 /// Answers requests until the client or a fault ends the session. A chain of requests in one frame counts as one request.
 pub(super) async fn serve(mut stream: TcpStream, state: SharedState) -> Option<()> {
-    let (mut key, mut handles) = (None, OpenHandles::default());
+    let mut key = None;
+    let mut handles = OpenHandles::default();
     loop {
         let mut frame = vec![0; stream.read_u32().await.ok()? as usize];
         stream.read_exact(&mut frame).await.ok()?;
@@ -119,7 +120,8 @@ fn negotiated() -> Vec<u8> {
 }
 
 fn connected() -> Vec<u8> {
-    let (share_flags, capabilities) = (ShareFlags::default(), ShareCapabilities::default());
+    let share_flags = ShareFlags::default();
+    let capabilities = ShareCapabilities::default();
     packed(&TreeConnectResponse { share_type: ShareType::Disk, share_flags, capabilities, maximal_access: u32::MAX })
 }
 
@@ -149,7 +151,9 @@ fn session_key(token: &[u8]) -> Option<[u8; 16]> {
         Some(Hmac::<md5::Md5>::new_from_slice(key).ok()?.chain_update(data).finalize().into_bytes().into())
     };
     let mut field = ReadCursor::new(token.get(20..)?);
-    let (length, _, offset) = (field.read_u16_le().ok()?, field.read_u16_le(), field.read_u32_le().ok()?);
+    let length = field.read_u16_le().ok()?;
+    let _ = field.read_u16_le();
+    let offset = field.read_u32_le().ok()?;
     let (proof, nonce) = token.get(offset as usize..)?.get(..length.into())?.split_at_checked(16)?;
     let secret = keyed(&Md4::digest(wide(HabitServer::PASSWORD)), &wide(&HabitServer::USER.to_uppercase()))?;
     keyed(&secret, proof).filter(|_| keyed(&secret, &[CHALLENGE, nonce].concat()).is_some_and(|right| right == proof))

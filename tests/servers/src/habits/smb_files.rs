@@ -96,7 +96,8 @@ impl OpenHandles {
     /// Returns `None` to hang up, and no outcomes for a chain that is never answered. After a failure, the rest of the chain fails too.
     pub(super) fn answer(&mut self, state: &mut ServerState, chain: &[SmbRequest<'_>]) -> Option<Vec<SmbOutcome>> {
         let operation = operation_of(chain);
-        let (fault, mut outcomes) = (operation.and_then(|operation| state.begin(operation)), Vec::<SmbOutcome>::new());
+        let fault = operation.and_then(|operation| state.begin(operation));
+        let mut outcomes = Vec::<SmbOutcome>::new();
         for request in chain.iter().filter(|_| fault.is_none_or(|fault| fault.takes_effect)) {
             let outcome = match outcomes.last() {
                 Some(Err(status)) => Err(*status),
@@ -151,7 +152,9 @@ impl OpenHandles {
             (Command::Write, _) => {
                 let WriteRequest { file_id, offset, data, .. } = request.read()?;
                 state.write_at(self.file(file_id)?, offset as usize, &data);
-                let (count, write_channel_info_offset, write_channel_info_length) = (data.len() as u32, 0, 0);
+                let count = data.len() as u32;
+                let write_channel_info_offset = 0;
+                let write_channel_info_length = 0;
                 Ok(packed(&WriteResponse { count, remaining: 0, write_channel_info_offset, write_channel_info_length }))
             }
             (Command::SetInfo, _) => {
@@ -169,7 +172,8 @@ impl OpenHandles {
     }
 
     fn open(&mut self, state: &mut ServerState, request: &CreateRequest, operation: Operation) -> SmbOutcome {
-        let (path, writes) = (path_of(&request.name), request.desired_access.contains(FileAccessMask::FILE_WRITE_DATA));
+        let path = path_of(&request.name);
+        let writes = request.desired_access.contains(FileAccessMask::FILE_WRITE_DATA);
         if !matches!(state.entry(split(&path).0), Ok(Entry::Folder)) {
             return Err(NtStatus::OBJECT_PATH_NOT_FOUND);
         }

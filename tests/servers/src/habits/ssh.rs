@@ -70,7 +70,8 @@ impl Handler for PartnerConnection {
 
     async fn subsystem_request(&mut self, id: ChannelId, name: &str, session: &mut Session) -> Result<(), Self::Error> {
         let Some(channel) = self.channel.take().filter(|_| name == "sftp") else { return session.channel_failure(id) };
-        let (state, cut) = (Arc::clone(&self.state), Arc::clone(&self.cut));
+        let state = Arc::clone(&self.state);
+        let cut = Arc::clone(&self.cut);
         self.subsystems.spawn(async move {
             sftp::serve(channel.into_stream(), state).await;
             cut.notify_one();

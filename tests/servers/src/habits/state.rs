@@ -248,7 +248,9 @@ impl ServerState {
         let names_of = |path: &[u8]| -> Vec<Vec<u8>> {
             path.rsplit(|byte| *byte == b'/').filter(|name| !matches!(*name, b"" | b".")).map(Vec::from).collect()
         };
-        let (mut left, mut resolved, mut links) = (names_of(path), Vec::new(), 0);
+        let mut left = names_of(path);
+        let mut resolved = Vec::new();
+        let mut links = 0;
         while let Some(name) = left.pop() {
             if !matches!(self.entries.get(&resolved), Some(Entry::Folder)) || links > LINKS_MAX {
                 return Err(Refusal::Missing);
@@ -261,7 +263,8 @@ impl ServerState {
             if let Some(Entry::Link(target)) = self.entries.get(&resolved).filter(|_| follows_last || !left.is_empty())
             {
                 left.extend(names_of(target));
-                (resolved, links) = (Vec::new(), links + 1);
+                resolved = Vec::new();
+                links += 1;
             }
         }
         Ok(resolved)
@@ -303,7 +306,8 @@ impl ServerState {
     }
 
     pub(super) fn write_at(&mut self, file: usize, offset: usize, data: &[u8]) {
-        let (bytes, end) = (&mut self.files[file].bytes, offset + data.len());
+        let bytes = &mut self.files[file].bytes;
+        let end = offset + data.len();
         bytes.resize(bytes.len().max(end), 0);
         bytes[offset..end].copy_from_slice(data);
     }

@@ -52,7 +52,8 @@ impl Drop for ZosServer {
 impl ZosServer {
     pub async fn start() -> Result<Self> {
         let socket = TcpListener::bind("127.0.0.1:0").await?;
-        let (port, state) = (socket.local_addr()?.port(), Arc::<Mutex<ZosState>>::default());
+        let port = socket.local_addr()?.port();
+        let state = Arc::<Mutex<ZosState>>::default();
         let shared = Arc::clone(&state);
         let listener = tokio::spawn(async move {
             let mut connections = JoinSet::new();
@@ -304,7 +305,8 @@ impl ZosLogin {
         let existing = self.state.lock().catalog.0.get(&name).map(|entry| entry.record_length);
         let mut entry = DataSet { record_length: existing.unwrap_or(self.record_length), ..DataSet::default() };
         self.state.lock().catalog.0.insert(name.clone(), entry.clone());
-        let (mut data, mut bytes) = (self.open_data(&format!("125 Storing data set {name}")).await?, Vec::new());
+        let mut data = self.open_data(&format!("125 Storing data set {name}")).await?;
+        let mut bytes = Vec::new();
         data.read_to_end(&mut bytes).await.ok()?;
         data.shutdown().await.ok()?;
         let is_truncated = self.is_text && entry.write_text(&bytes);

@@ -54,7 +54,9 @@ impl DataSet {
     }
 
     fn line(&self, name: &str) -> String {
-        let (day, tracks, length) = (self.downloads % 28 + 1, self.bytes.len() / 50_000 + 1, self.record_length);
+        let day = self.downloads % 28 + 1;
+        let tracks = self.bytes.len() / 50_000 + 1;
+        let length = self.record_length;
         let on_disk = |organisation: &str| {
             format!("WRK001 3390   2027/01/{day:02}  1{tracks:5}  FB   {length:5} 27920  {organisation}")
         };

@@ -30,7 +30,8 @@ pub(super) fn check_folders(folders: Vec<DeclaredFolderView>) -> Result<Vec<Decl
             let invalid = InvalidSetting::new("the top folder cannot be declared");
             return Err(invalid.remedy("give a path such as in, or set rights on /"));
         }
-        let (path, title) = (path(&composed(given.trim_matches('/')))?, title.trim().to_owned());
+        let path = path(&composed(given.trim_matches('/')))?;
+        let title = title.trim().to_owned();
         let wrong = |what: &str| Err(InvalidSetting::new(format!("the folder /{path} {what}")));
         if read.iter().any(|other| other.path == path) {
             return wrong("is declared twice");

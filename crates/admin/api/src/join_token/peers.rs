@@ -93,7 +93,8 @@ pub struct Peers {
 impl Peers {
     /// Reads the join secret for the node with this name and admin port.
     pub fn read(settings: &PeerSettings, name: &str, admin_port: u16) -> Result<Self, JoinSecretError> {
-        let (path, mut bytes) = (|| settings.secret_file.clone(), Zeroizing::new(Vec::new()));
+        let path = || settings.secret_file.clone();
+        let mut bytes = Zeroizing::new(Vec::new());
         let mut read = || {
             let file = File::open(path())?;
             (&file).take(FILE_BYTES_MAX).read_to_end(&mut bytes)?;
@@ -161,7 +162,8 @@ mod tests {
 
     #[test]
     fn an_answer_counts_only_for_its_question_its_peer_and_the_shared_secret() {
-        let (asking, asked) = (peers("ft1:1", 7), peers("ft2:1", 7));
+        let asking = peers("ft1:1", 7);
+        let asked = peers("ft2:1", 7);
         let question = asking.question(&asked.own).unwrap();
         let answer = asked.answer(&question, &PeerState::Joining).unwrap();
         assert_eq!(asking.open_answer(&question, &answer), Ok(PeerState::Joining));

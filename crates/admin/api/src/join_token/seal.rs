@@ -53,7 +53,8 @@ mod tests {
     #[test]
     fn a_secret_can_be_unsealed_only_with_its_token() {
         let token = || JoinToken::generate(from_ms(0), Fingerprint::of(b"")).unwrap().secret;
-        let (right, wrong) = (token(), token());
+        let right = token();
+        let wrong = token();
         let secret = ClusterSecret::generate().unwrap();
         let sealed = seal_secret(&right, &secret).unwrap();
         assert_eq!(open_secret(&right, &sealed), Ok(secret));

@@ -35,7 +35,8 @@ impl ChangeView {
     pub fn in_words(&self) -> ChangeWords {
         let mut change = ChangeDescription::from(self.clone());
         change.subject = subject_in_words(&change.subject);
-        let (heading, mut fields) = (change.heading(), std::mem::take(&mut change.fields));
+        let heading = change.heading();
+        let mut fields = std::mem::take(&mut change.fields);
         let is_whole = change.effect != ChangeEffect::Change;
         // Everything new is enabled, so only the opposite is worth a sentence.
         fields.retain(|field| !(is_whole && field.field == "enabled" && field.new.as_deref() == Some("true")));
@@ -132,7 +133,9 @@ pub fn named_partners_affected<'a>(
     changes: impl IntoIterator<Item = &'a ChangeView>,
     name_of: impl Fn(&str) -> String,
 ) -> Option<String> {
-    let (mut names, mut groups, mut largest) = (BTreeSet::<String>::new(), BTreeSet::<&String>::new(), 0_u64);
+    let mut names = BTreeSet::<String>::new();
+    let mut groups = BTreeSet::<&String>::new();
+    let mut largest = 0_u64;
     for ChangeView { partners, fields, .. } in changes {
         names.extend(partners.accounts.iter().cloned());
         // The description names the members of a group, but a shared folder also affects its owner.

@@ -24,7 +24,8 @@ impl Weekdays {
         let day = |text: &str| DAYS.iter().position(|(day, _)| day.eq_ignore_ascii_case(text.trim()));
         let add = |all: u8, range: &str| {
             let (first, last) = range.split_once('-').unwrap_or((range, range));
-            let (first, last) = (day(first)?, day(last)?);
+            let first = day(first)?;
+            let last = day(last)?;
             Some((0..=(last + 7 - first) % 7).fold(all, |all, offset| all | (1 << ((first + offset) % 7))))
         };
         list.split(',').try_fold(0, add).map(Self)

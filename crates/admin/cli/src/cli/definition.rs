@@ -128,7 +128,8 @@ mod tests {
             "help connection",
         ] {
             let words: Vec<_> = [PROGRAM].into_iter().chain(line.split(' ')).map(OsString::from).collect();
-            let (partly, wholly) = (parse_with(command_for(&words), &words), parse_with(command(), &words));
+            let partly = parse_with(command_for(&words), &words);
+            let wholly = parse_with(command(), &words);
             assert!(!partly.as_ref().is_err_and(clap::Error::use_stderr), "{line}: {partly:?}");
             assert_eq!(outcome(partly), outcome(wholly), "{line}");
         }

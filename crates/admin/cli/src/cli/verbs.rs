@@ -72,8 +72,8 @@ mod tests {
     fn lacking(parent: &Command, path: &str) -> Vec<String> {
         let mut found = Vec::new();
         for noun in parent.get_subcommands().filter(|noun| noun.has_subcommands() && noun.get_name() != "help") {
-            let (path, has) =
-                (format!("{path}{} ", noun.get_name()), |verb: &str| noun.find_subcommand(verb).is_some());
+            let path = format!("{path}{} ", noun.get_name());
+            let has = |verb: &str| noun.find_subcommand(verb).is_some();
             let can_be_switched = ["enable", "disable", "pause", "resume", "start", "stop"].into_iter().any(has);
             let switches = ["enable", "disable"].into_iter().filter(|_| can_be_switched);
             found.extend(VERBS.into_iter().chain(switches).filter(|verb| !has(verb)).map(|verb| path.clone() + verb));
@@ -111,7 +111,8 @@ mod tests {
             ("processing disable", "processing stop"),
             ("expect show", "expect show"),
         ] {
-            let (mut command, mut path) = (&root, Vec::new());
+            let mut command = &root;
+            let mut path = Vec::new();
             for word in typed.split(' ') {
                 command = command.find_subcommand(word).unwrap_or_else(|| panic!("{typed}: no {word}"));
                 path.push(command.get_name());

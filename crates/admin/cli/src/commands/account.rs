@@ -299,7 +299,8 @@ pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
             let mut changed = Added::new(&name);
             if new_password {
                 let (made, password) = Added::with_password(&name, None)?;
-                (changed, change.password) = (made, Some(password));
+                changed = made;
+                change.password = Some(password);
             }
             change.is_enabled = if enable || disable { Some(enable) } else { None };
             ensure!(

@@ -27,7 +27,8 @@ pub(super) async fn add(
     format: Format,
 ) -> Result<()> {
     let mut set_up = call(client.copy_of_partner(original).await)?;
-    let (password, has_hash) = (change.password.clone(), change.password_hash.is_some());
+    let password = change.password.clone();
+    let has_hash = change.password_hash.is_some();
     if let Value::Object(given) = json!(change) {
         set_up.account.extend(given);
     }

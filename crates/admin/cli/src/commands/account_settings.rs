@@ -50,10 +50,12 @@ impl<T: HasSettings> SettingArguments<T> {
 
     /// Returns `None` if the setting's flag was not given.
     fn value(&self, setting: &AccountSetting) -> Result<Option<Value>> {
-        let (matches, (id, _)) = (&self.matches, long_and_value(setting.flag));
+        let matches = &self.matches;
+        let (id, _) = long_and_value(setting.flag);
         match setting.kind {
             ValueKind::Switch { off_flag, .. } => {
-                let (on, off) = (matches.get_flag(id), matches.get_flag(long_and_value(off_flag).0));
+                let on = matches.get_flag(id);
+                let off = matches.get_flag(long_and_value(off_flag).0);
                 Ok((on || off).then_some(Value::Bool(on)))
             }
             kind if kind.is_list() => matches.get_many(id).map(|given| list(id, kind, given.collect())).transpose(),
@@ -69,7 +71,8 @@ fn long_and_value(flag: &'static str) -> (&'static str, &'static str) {
 }
 
 fn flags(setting: &AccountSetting) -> Vec<Arg> {
-    let (kind, (long, value_name)) = (setting.kind, long_and_value(setting.flag));
+    let kind = setting.kind;
+    let (long, value_name) = long_and_value(setting.flag);
     let flag = Arg::new(long).long(long).help(help(setting));
     match kind {
         ValueKind::Switch { off_flag, .. } => {
@@ -150,7 +153,8 @@ mod tests {
                 ValueKind::Switch { off_flag, .. } => (vec![flag.as_str()], vec![off_flag]),
                 kind => (vec![flag.as_str(), setting.example], vec![flag.as_str(), kind.keyword().unwrap_or_default()]),
             };
-            let (set, removed) = (read::<T>(&set).unwrap(), read::<T>(&remove).unwrap());
+            let set = read::<T>(&set).unwrap();
+            let removed = read::<T>(&remove).unwrap();
             assert_eq!(json!(set), json!({setting.name: setting.kind.parse(setting.example).unwrap()}));
             assert_eq!(describe(set.values())[0].0, setting.line);
             assert!(json!(removed).get(setting.name).is_some() && describe(removed.values()).is_empty(), "{remove:?}");

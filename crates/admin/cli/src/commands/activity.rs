@@ -95,15 +95,18 @@ impl SearchArguments {
 pub(super) async fn run(command: ActivityCommand, format: Format) -> Result<()> {
     match command {
         ActivityCommand::List { connection, watch, search, list } => {
-            let (client, query) = (connect(&connection)?, search.query(None));
+            let client = connect(&connection)?;
+            let query = search.query(None);
             let fetch = async |cursor: Option<u64>, size: usize| {
                 call(client.activity(&ActivityQuery { cursor, limit: Some(size), ..query.clone() }).await)
             };
             list.show_records(&watch, format, &client, table_of, None, fetch).await
         }
         ActivityCommand::Export { connection, search, after, out } => {
-            let (client, query) = (connect(&connection)?, search.query(after));
-            let (has_start, mut gaps) = (query.since.is_some() || after.is_some(), Vec::new());
+            let client = connect(&connection)?;
+            let query = search.query(after);
+            let has_start = query.since.is_some() || after.is_some();
+            let mut gaps = Vec::new();
             let fill = async |writer: &mut ExportWriter| add_parts(&client, query, writer, &mut gaps).await;
             export::write(out.as_deref(), fill).await?;
             export::report_gaps(&gaps, has_start)

@@ -97,10 +97,12 @@ mod tests {
 
     #[test]
     fn a_private_key_in_the_file_is_not_sent() {
-        let (common_name, lifetime) = ("ada".to_owned(), Duration::from_secs(60));
+        let common_name = "ada".to_owned();
+        let lifetime = Duration::from_secs(60);
         let parameters = AuthorityParameters { common_name, lifetime, algorithm: KeyAlgorithm::default() };
         let made = Authority::generate(&parameters).unwrap();
-        let (certificate, key) = (made.certificate_pem(), made.key().to_pem());
+        let certificate = made.certificate_pem();
+        let key = made.key().to_pem();
         let file = format!("{}{certificate}text\n{certificate}", key.as_str());
         assert_eq!(certificates_of(file.as_bytes()).unwrap(), certificate.repeat(2));
         assert_eq!(certificates_of(key.as_bytes()), Err(CertificateError::NoCertificate));

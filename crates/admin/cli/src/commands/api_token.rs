@@ -66,7 +66,8 @@ pub(super) async fn run(command: ApiTokenCommand, format: Format) -> Result<()> 
             answer(format, &made, |made| {
                 let end =
                     made.view.expires_at.map_or_else(|| "until it is revoked".to_owned(), |end| format!("until {end}"));
-                let (owner, role) = (&made.view.owner, made.view.role.name());
+                let owner = &made.view.owner;
+                let role = made.view.role.name();
                 format!("{}\n\nShown once. Acts for {owner} as {role}, {end}.", made.token)
             })
         }

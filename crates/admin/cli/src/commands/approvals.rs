@@ -200,12 +200,14 @@ fn title_of(row: &ApprovalView) -> String {
 }
 
 fn outcome(row: &ApprovalView) -> String {
-    let (id, approvers) = (row.id, row.approved_by.join(" and "));
+    let id = row.id;
+    let approvers = row.approved_by.join(" and ");
     let note = row.note.as_ref().map(|note| format!(" ({})", one_line(note))).unwrap_or_default();
     match row.status {
         _ if row.is_stale => format!("request {id} can no longer be carried out"),
         ApprovalStatus::Waiting => {
-            let (given, needed) = (row.approved_by.len(), row.approvals_needed);
+            let given = row.approved_by.len();
+            let needed = row.approvals_needed;
             format!("request {id} waits until {:.0}, and has {given} of {needed} approvals", row.expires_at)
         }
         ApprovalStatus::Granted => format!(

@@ -192,7 +192,8 @@ async fn add(arguments: As2PartnerArguments, format: Format) -> Result<()> {
     let service = Some(Service::from_pairs(Integration::AS2_PARTNER, &pairs)?);
     let authorities_pem = read_authorities(arguments.server_ca.as_deref())?;
     let password = arguments.secret_stdin.then(|| read_line("the password")).transpose()?.map(Password::new);
-    let (client, name) = (connect(&target.connection)?, &target.name);
+    let client = connect(&target.connection)?;
+    let name = &target.name;
     let request = IntegrationRequest { urls, authorities_pem, password, service, ..IntegrationRequest::default() };
     call(client.add_as2_partner(name, &request).await)?;
     show_stored(&client, name, &certificates, format).await?;
@@ -206,10 +207,12 @@ async fn change_certificates(
     format: Format,
     change: impl FnOnce(&[As2CertificateView]) -> Result<String>,
 ) -> Result<()> {
-    let (client, name) = (connect(&target.connection)?, &target.name);
+    let client = connect(&target.connection)?;
+    let name = &target.name;
     let view = NOUN.find(&client, name).await?;
     ensure!(view.kind == Integration::AS2_PARTNER, "{name} is an identity; add a new identity for a new certificate");
-    let (version, pem) = (view.version, change(&view.as2_certificates)?);
+    let version = view.version;
+    let pem = change(&view.as2_certificates)?;
     let mut request = IntegrationRequest::from(view);
     if let Some(Service::As2Partner(partner)) = &mut request.service {
         partner.certificates.clone_from(&pem);
@@ -260,13 +263,14 @@ pub(super) async fn run(command: As2Command, format: Format) -> Result<()> {
             answer(format, &view.as2_certificates, |all| pem_of(all))
         }
         As2Command::GenerateIdentity { target, common_name, bits, days } => {
-            let (client, request) =
-                (connect(&target.connection)?, NewAs2Identity { common_name, bits, valid_days: days });
+            let client = connect(&target.connection)?;
+            let request = NewAs2Identity { common_name, bits, valid_days: days };
             call(client.generate_as2_identity(&target.name, &request).await)?;
             show_stored(&client, &target.name, "", format).await
         }
         As2Command::ImportIdentity { target, file, certificate, passphrase_stdin } => {
-            let (file, certificate) = (read_file(&file)?, read_all(certificate.as_slice())?);
+            let file = read_file(&file)?;
+            let certificate = read_all(certificate.as_slice())?;
             let passphrase = passphrase_stdin.then(|| read_line("the passphrase")).transpose()?.map(Password::new);
             let request = IntegrationRequest::of_as2_identity(&file, certificate, passphrase);
             let client = connect(&target.connection)?;

@@ -244,20 +244,23 @@ impl Verified {
             Some(signed) => self.signature_lines(signed),
         };
         lines.extend(self.shortening.iter().flat_map(shortening_lines));
-        let (rows, removed) = (self.rows, self.removed_partner_rows);
+        let rows = self.rows;
+        let removed = self.removed_partner_rows;
         if removed > 0 {
             lines.push(format!(
                 "{removed} old partner rows and reads were removed by Audit.maxRecords and cannot be checked"
             ));
         }
-        let (row, hash) = (self.newest_row.unwrap_or_default(), self.newest_hash.as_deref().unwrap_or("-"));
+        let row = self.newest_row.unwrap_or_default();
+        let hash = self.newest_hash.as_deref().unwrap_or("-");
         lines.push(format!("{rows} rows are intact; the newest, {row}, has the hash\n{hash}"));
         lines.join("\n")
     }
 
     fn signature_lines(&self, signed: &Signed) -> Vec<String> {
         let Signed { row, at, cluster_id, cluster_name, key, is_key_checked } = signed;
-        let (first, newest) = (self.first_row.unwrap_or_default(), self.newest_row.unwrap_or_default());
+        let first = self.first_row.unwrap_or_default();
+        let newest = self.newest_row.unwrap_or_default();
         let trust = if *is_key_checked {
             "is the expected one"
         } else {

@@ -123,7 +123,8 @@ pub(super) async fn run(command: AuthorityCommand, format: Format) -> Result<()>
             let request = RenewAuthority { node: None, algorithm: key, lifetime_s };
             let view = PkiTarget::of(&key_store)?.renew_authority(request).await?;
             answer(format, &view, |view| {
-                let (subject, fingerprint) = (&view.subject, &view.fingerprint);
+                let subject = &view.subject;
+                let fingerprint = &view.fingerprint;
                 format!("{subject}\nSHA-256 {fingerprint}\nthe old one stays trusted until you remove it")
             })
         }

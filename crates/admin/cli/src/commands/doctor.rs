@@ -43,7 +43,8 @@ pub(super) async fn run(arguments: &DoctorArguments, format: Format) -> Result<(
 fn text(found: &Diagnosis, url: &str) -> String {
     let mut lines = String::new();
     for finding in finding_lines(&found.items) {
-        let (level, check) = (finding.level.name(), finding.check.as_str());
+        let level = finding.level.name();
+        let check = finding.check.as_str();
         lines += &format!("{level:<8} node {:<3} {check:<13} {}\n", finding.node.0, finding.detail);
         if let Some(remedy) = &finding.remedy {
             lines += &format!("{:31}fix: {remedy}\n", "");

@@ -272,7 +272,8 @@ pub(super) fn describe(edge: &EdgeSettings) -> Vec<(&'static str, String)> {
     lines.extend(edge.public_address.map(|address| ("public address", address.to_string())));
     lines.extend(edge.allowed.iter().map(|network| ("allowed", network.to_string())));
     lines.extend(edge.banned.iter().map(|network| ("banned", network.to_string())));
-    let (all, each) = (edge.connections_max, edge.connections_per_address_max);
+    let all = edge.connections_max;
+    let each = edge.connections_per_address_max;
     lines.push(("limits", format!("{all} connections, {each} per address")));
     lines
 }

@@ -85,8 +85,10 @@ async fn finished(client: &Client, mut view: EncryptionView, patience: Duration)
     if !view.is_on {
         return Err(coded(CHECK_FAILED, "encryption is off, so there is nothing to wait for"));
     }
-    let (started, progress) = (Instant::now(), Progress::with_lines());
-    let (mut told, mut outage) = (None::<(Instant, String)>, None);
+    let started = Instant::now();
+    let progress = Progress::with_lines();
+    let mut told = None::<(Instant, String)>;
+    let mut outage = None;
     while !view.is_finished {
         let left = pending(&view).into_iter().chain(outage.take()).collect::<Vec<_>>().join("; ");
         if started.elapsed() >= patience {
@@ -141,7 +143,9 @@ fn row(key: &DataKeyView) -> [String; 7] {
         hours @ ..48 => format!("{hours} h"),
         hours => format!("{} days", hours / 24),
     };
-    let (number, state, stored) = (key.number.to_string(), key.state.name().to_owned(), key.stored);
+    let number = key.number.to_string();
+    let state = key.state.name().to_owned();
+    let stored = key.stored;
     let created = format!("{:.0}", key.created_at);
     [number, state, created, age, stored.contents.to_string(), bytes(stored.bytes), stored.events.to_string()]
 }

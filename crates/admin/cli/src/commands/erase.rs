@@ -38,7 +38,8 @@ pub(super) async fn run(arguments: &EraseArguments, format: Format) -> Result<()
         true => client.erasure().await,
         false => client.erase(ErasureRequest { event_history: arguments.event_history }).await,
     })?;
-    let (number, progress) = (view.number, Progress::on_terminal());
+    let number = view.number;
+    let progress = Progress::on_terminal();
     let deadline = Instant::now() + Duration::from_secs(arguments.wait);
     while !arguments.status && is_working(&view, number) && Instant::now() < deadline {
         progress.say(&missing(&view, number).join("; "));

@@ -145,7 +145,8 @@ pub(super) async fn run(command: ArchiveCommand, format: Format) -> Result<()> {
 async fn download(client: &Client, id: u64, out: &Path, format: Format) -> Result<()> {
     let mut file = WholeFile::begin(out)?;
     let row = call(client.archived_file(id).await)?;
-    let (mut contents, size_bytes) = (call(client.archived_contents(id).await)?, row.size_bytes);
+    let mut contents = call(client.archived_contents(id).await)?;
+    let size_bytes = row.size_bytes;
     let save = move || {
         let written = std::io::copy(&mut contents, &mut file).context(DOWNLOAD_INTERRUPTED)?;
         ensure!(written == size_bytes, "the download ended after {written} of {size_bytes} bytes");

@@ -85,6 +85,7 @@ pub(super) async fn get(client: &Client, name: &EntryName, out: &Path, format: F
         let written = io::copy(&mut contents, &mut file).context(DOWNLOAD_INTERRUPTED)?;
         file.finish().map(|()| written)
     };
-    let (size_bytes, name) = (tokio::task::spawn_blocking(save).await??, out.display().to_string());
+    let size_bytes = tokio::task::spawn_blocking(save).await??;
+    let name = out.display().to_string();
     answer(format, &json!({ "file": name, "size_bytes": size_bytes }), |_| format!("{name} written"))
 }

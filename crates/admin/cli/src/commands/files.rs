@@ -182,7 +182,8 @@ async fn page_of(
     cursor: Option<String>,
     size: usize,
 ) -> Result<(Vec<FileView>, Option<String>)> {
-    let (account, contains) = (filter.account.clone(), filter.contains.clone());
+    let account = filter.account.clone();
+    let contains = filter.contains.clone();
     let query = FileQuery { account, contains, unavailable: filter.unavailable, limit: Some(size), cursor };
     let page = call(client.files(&query).await)?;
     Ok((page.items, page.next_cursor))

@@ -86,8 +86,8 @@ pub(super) async fn send_invitation(
 pub(super) async fn run(command: GrantCommand, format: Format) -> Result<()> {
     match command {
         GrantCommand::List { connection, account, purpose, open, list } => {
-            let (client, query) =
-                (connect(&connection)?, GrantQuery { limit: None, cursor: None, account, purpose, open });
+            let client = connect(&connection)?;
+            let query = GrantQuery { limit: None, cursor: None, account, purpose, open };
             let fetch = async |cursor: Option<u64>, size: usize| {
                 let page = call(client.grants(&GrantQuery { cursor, limit: Some(size), ..query.clone() }).await)?;
                 anyhow::Ok((page.items, page.next_cursor))

@@ -77,7 +77,8 @@ pub(super) async fn run(command: GroupCommand, format: Format) -> Result<()> {
 async fn save(arguments: GroupArguments, saving: Saving, format: Format) -> Result<()> {
     let GroupArguments { connection, name, quota_bytes, quota_files, settings } = arguments;
     let quota = |limit: Option<u64>| limit.map(|limit| (limit > 0).then_some(limit));
-    let (quota_bytes, quota_files) = (quota(quota_bytes), quota(quota_files));
+    let quota_bytes = quota(quota_bytes);
+    let quota_files = quota(quota_files);
     let change = GroupChange { quota_bytes, quota_files, ..settings.read()? };
     let client = connect(&connection)?;
     let former = if saving == Saving::Set { dropped::stored(client.group(&name).await)? } else { None };

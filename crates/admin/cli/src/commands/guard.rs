@@ -71,7 +71,8 @@ pub(crate) struct MemoryArguments {
 }
 
 pub(super) async fn all_pages<T>(ask: impl AsyncFn(Option<u64>) -> Result<Page<T>>) -> Result<Vec<T>> {
-    let (mut rows, mut cursor) = (Vec::new(), None);
+    let mut rows = Vec::new();
+    let mut cursor = None;
     loop {
         let page = ask(cursor).await?;
         rows.extend(page.items);
@@ -91,7 +92,8 @@ pub(super) async fn run(command: GuardCommand, format: Format) -> Result<()> {
             list.print(format, all_pages(ask).await?, table_of_memories)
         }
         GuardCommand::Show { connection, owner: MemoryArguments { account, memory }, list } => {
-            let (client, query) = (connect(&connection)?, GuardSeriesQuery { account, memory, cursor: None, limit });
+            let client = connect(&connection)?;
+            let query = GuardSeriesQuery { account, memory, cursor: None, limit };
             let ask = async |cursor| call(client.guard_series(&GuardSeriesQuery { cursor, ..query.clone() }).await);
             list.print(format, all_pages(ask).await?, table_of_series)
         }
@@ -123,7 +125,8 @@ pub(super) async fn run(command: GuardCommand, format: Format) -> Result<()> {
 fn table_of_memories(rows: &[GuardMemoryView]) -> Table {
     let line = |row: &GuardMemoryView| {
         let budget = row.entries.zip(row.entries_max).map(|(entries, most)| format!("{entries} of {most}"));
-        let (files, series) = (row.files.to_string(), row.series.to_string());
+        let files = row.files.to_string();
+        let series = row.series.to_string();
         [or_dash(row.account.clone()), or_dash(row.memory.clone()), files, series, or_dash(budget)]
     };
     Table::new(["account", "shared memory", "files", "series", "budget used"], rows.iter().map(line))

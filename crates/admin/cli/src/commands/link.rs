@@ -208,7 +208,8 @@ fn one(row: &LinkView) -> String {
         lines.push(format!("file      /{} ({}), downloads: {}", file.path, bytes(file.size_bytes), file.downloads));
     }
     if let Some(request) = &row.request {
-        let (size, size_max) = (bytes(request.size_bytes), bytes(request.size_bytes_max));
+        let size = bytes(request.size_bytes);
+        let size_max = bytes(request.size_bytes_max);
         lines.push(format!("folder    /{}", request.folder));
         lines.push(format!("received  {} of {} files, {size} of {size_max}", request.files, request.files_max));
         lines.extend(

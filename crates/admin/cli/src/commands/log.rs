@@ -51,7 +51,8 @@ const MANY_LINES: usize = 100;
 
 pub(super) async fn run(arguments: LogArguments, format: Format) -> Result<()> {
     let LogArguments { connection, node, level, since, contains, limit, cursor, follow } = arguments;
-    let (node, limit) = (node.map(NodeId), Some(limit as usize));
+    let node = node.map(NodeId);
+    let limit = Some(limit as usize);
     let query = ServerLogQuery { node, level, since, contains, limit, cursor, after: None };
     let client = connect(&connection)?;
     let log = call(client.server_log(&query).await)?;

@@ -94,11 +94,13 @@ async fn save(arguments: LoginSettings, saving: Saving, format: Format) -> Resul
     let LoginName { connection, account, login } = &arguments.of;
     let kind = LoginKind::ALL.into_iter().find(|kind| arguments.kind.as_deref() == Some(kind.name()));
     ensure!(kind.is_some() || saving == Saving::Set, "a new login needs --kind person or --kind program");
-    let (mut change, mut added) = (PartnerLoginChange { kind, ..arguments.settings.read()? }, Added::new(login));
+    let mut change = PartnerLoginChange { kind, ..arguments.settings.read()? };
+    let mut added = Added::new(login);
     if arguments.new_password || arguments.password_stdin {
         let given = arguments.password_stdin.then(|| read_new_password(login)).transpose()?;
         let (made, password) = Added::with_password(login, given)?;
-        (added, change.password) = (made, Some(password));
+        added = made;
+        change.password = Some(password);
     } else if arguments.password_hash_stdin {
         change.password_hash = Some(read_line("the hash")?.trim().to_owned());
     }

@@ -70,7 +70,8 @@ async fn store(
 ) -> Result<()> {
     let password = private.map(|key| key.armored()).transpose()?.map(|text| Password::new(text.as_str()));
     let service = Some(Service::PgpKey(PgpKeySettings { public_key: key.armored()? }));
-    let (client, name) = (connect(&target.connection)?, &target.name);
+    let client = connect(&target.connection)?;
+    let name = &target.name;
     let request = IntegrationRequest { password, service, ..Default::default() };
     service::store(IntegrationNoun::Pgp, &client, name, &request, saving).await?;
     answer(format, &call(client.integration(name).await)?, one)
@@ -78,7 +79,8 @@ async fn store(
 
 async fn import(arguments: PgpImportArguments, saving: Saving, format: Format) -> Result<()> {
     let PgpImportArguments { target, file, passphrase_stdin } = arguments;
-    let (read, place) = (read_file(&file)?, || file.display().to_string());
+    let read = read_file(&file)?;
+    let place = || file.display().to_string();
     // PowerShell saves the output of gpg as UTF-16.
     let armored = text::decode(read.bytes()).ok().map(Zeroizing::new).filter(|text| text.contains("-----BEGIN PGP"));
     let bytes = armored.as_ref().map_or(read.bytes(), |text| text.as_bytes());

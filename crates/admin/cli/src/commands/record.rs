@@ -86,7 +86,8 @@ pub(super) async fn run(command: RecordCommand, format: Format) -> Result<()> {
             Err(coded(CHECK_FAILED, "the erasure is not finished, and continues: see 'flotilla record status'"))
         }
         RecordCommand::Status { connection, account } => {
-            let (client, limit) = (connect(&connection)?, Some(PAGE_ROWS));
+            let client = connect(&connection)?;
+            let limit = Some(PAGE_ROWS);
             let ask = async |cursor| {
                 call(client.record_erasures(&RecordErasureQuery { cursor, limit, account: account.clone() }).await)
             };
@@ -108,7 +109,8 @@ pub(super) async fn run(command: RecordCommand, format: Format) -> Result<()> {
 
 /// Returns early if the disks wait for a node that is down. An obstacle of the segments may end by itself.
 async fn await_erasure(client: &Client, mut view: RecordErasureView, wait: Duration) -> Result<RecordErasureView> {
-    let (deadline, progress) = (Instant::now() + wait, Progress::on_terminal());
+    let deadline = Instant::now() + wait;
+    let progress = Progress::on_terminal();
     let query = RecordErasureQuery { account: Some(view.account.clone()), ..RecordErasureQuery::default() };
     let is_working = |view: &RecordErasureView| {
         view.stage != RecordErasureView::FINISHED && (view.stage != "disks" || view.obstacles.is_empty())

@@ -37,7 +37,8 @@ pub(crate) struct MonthlyReportArguments {
 pub(super) async fn run(arguments: MonthlyReportArguments, format: Format) -> Result<()> {
     let MonthlyReportArguments { connection, account, group, month, csv, out } = arguments;
     ensure!(!csv || matches!(format, Format::Text), "a report is either CSV or JSON: omit --csv or --json");
-    let (client, query) = (connect(&connection)?, MonthlyReportQuery { account, group, month });
+    let client = connect(&connection)?;
+    let query = MonthlyReportQuery { account, group, month };
     if !csv {
         return answer(format, &call(client.monthly_report(&query).await)?, text);
     }

@@ -39,7 +39,8 @@ pub(crate) struct ResubmitArguments {
 
 pub(super) async fn run(arguments: ResubmitArguments, format: Format) -> Result<()> {
     let ResubmitArguments { connection, id, to, archived, yes } = arguments;
-    let (client, query) = (connect(&connection)?, ResubmissionQuery { to, archived });
+    let client = connect(&connection)?;
+    let query = ResubmissionQuery { to, archived };
     let asks = !yes && is_interactive() && format != Format::Json;
     let is_resend = query != ResubmissionQuery::default();
     let mut shown = None;

@@ -56,7 +56,8 @@ pub(crate) struct ReviewedPartners {
 }
 
 pub(super) async fn run(command: ReviewCommand, format: Format) -> Result<()> {
-    let (cursor, limit) = (None, Some(PAGE_ROWS));
+    let cursor = None;
+    let limit = Some(PAGE_ROWS);
     match command {
         ReviewCommand::Expiry { connection, within, kind, partners: ReviewedPartners { account, group }, list } => {
             let client = connect(&connection)?;

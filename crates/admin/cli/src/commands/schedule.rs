@@ -164,10 +164,12 @@ impl AnySchedule {
     }
 
     async fn set_paused(&self, paused: bool, format: Format) -> Result<()> {
-        let (client, kind) = (self.client()?, self.kind());
+        let client = self.client()?;
+        let kind = self.kind();
         let Some(account) = &self.owned.account else {
             let row = call(client.shared_route(&kind).await)?;
-            let (version, mut request) = (row.version, SharedRouteRequest::from(row));
+            let version = row.version;
+            let mut request = SharedRouteRequest::from(row);
             pause(&mut request.steps, paused);
             shared::confirm_deleting_schedule(&request.steps)?;
             let mut saved = call(client.put_shared_route(&kind, &request, Some(version)).await)?;
@@ -214,7 +216,8 @@ async fn save(arguments: ScheduleArguments, saving: Saving, format: Format) -> R
         StepChange::from_pairs("schedule", &pairs.map(|(name, value)| (name.to_owned(), value.unwrap_or_default())))?;
     let steps = [vec![times], route::read_steps(&steps)?].concat();
     let change = RouteChange { steps, ..RouteChange::default() };
-    let (client, kind) = (schedule.client()?, schedule.kind());
+    let client = schedule.client()?;
+    let kind = schedule.kind();
     let Some(account) = &schedule.owned.account else {
         return shared::set(&client, &kind, partners, change, saving, format).await;
     };
@@ -249,7 +252,8 @@ pub(super) async fn run(command: ScheduleCommand, format: Format) -> Result<()> 
             answer(format, &found, route::rehearsal)
         }
         ScheduleCommand::Run(ScheduleName { connection, owned }) => {
-            let (account, name) = (owned.account.unwrap_or_default(), owned.name.unwrap_or_default());
+            let account = owned.account.unwrap_or_default();
+            let name = owned.name.unwrap_or_default();
             let client = connect(&connection)?;
             if super::dropped::may_ask() {
                 let request = DryRunRequest { schedule: Some(name.clone()), ..DryRunRequest::default() };
@@ -305,7 +309,9 @@ fn one(row: &ScheduleView) -> String {
     } else {
         ""
     };
-    let (steps, next, last) = (route::steps_table(&row.steps), next_run(row) + &cron_warning(row), last_run(row));
+    let steps = route::steps_table(&row.steps);
+    let next = next_run(row) + &cron_warning(row);
+    let last = last_run(row);
     format!(
         "schedule {} of {}\n{steps}\nnext run: {next}\nlast run: {last}{results}{warning}",
         marked_name(row),

@@ -262,7 +262,8 @@ pub(super) async fn set_secret(target: &ServiceSecretArguments, format: Format) 
     let IntegrationRequest { password, secrets, passphrase, .. } = target.with_secrets(IntegrationRequest::default())?;
     let client = connect(&target.connection)?;
     let view = call(client.integration(&target.name).await)?;
-    let (version, request) = (view.version, IntegrationRequest { password, secrets, passphrase, ..view.into() });
+    let version = view.version;
+    let request = IntegrationRequest { password, secrets, passphrase, ..view.into() };
     let done = call(client.replace_integration(&target.name, &request, version).await)?;
     report_saved(IntegrationNoun::Integration, &target.name, &done, format)
 }
@@ -292,7 +293,8 @@ impl ChangeArguments {
 
 pub(super) async fn change(noun: IntegrationNoun, mut arguments: ChangeArguments, format: Format) -> Result<()> {
     take_addresses(&mut arguments.settings, &mut arguments.servers);
-    let (client, name) = (connect(&arguments.target.connection)?, &arguments.target.name);
+    let client = connect(&arguments.target.connection)?;
+    let name = &arguments.target.name;
     let before = noun.find(&client, name).await?;
     let patch = arguments.patch(&before)?;
     if patch == IntegrationPatch::default() && !arguments.target.has_secrets() {

@@ -54,7 +54,8 @@ pub(super) async fn run(arguments: &StatusArguments, format: Format) -> Result<(
     }
     let ask = async || {
         let (cluster, node_status) = tokio::join!(client.cluster(), client.status());
-        let (cluster, node_status) = (call(cluster)?, call(node_status)?);
+        let cluster = call(cluster)?;
+        let node_status = call(node_status)?;
         let has_zones = cluster.nodes.iter().any(|node| node.zone.is_some());
         let zone_problems = if has_zones { call(client.zones().await)?.problems } else { Vec::new() };
         Ok(Status { cluster, node_status, zone_problems })
@@ -84,7 +85,8 @@ fn follows_without_serving(reasons: &[String]) -> bool {
 }
 
 fn text(status: &Status, with_actors: bool) -> String {
-    let (cluster, node) = (&status.cluster, &status.node_status);
+    let cluster = &status.cluster;
+    let node = &status.node_status;
     let header = ["node", "name", "zone", "role", "term", "log", "lag", "round trip", "admin URL", "transfer URL"];
     let restarts: u64 = node.actors.iter().map(|actor| actor.restarts).sum();
     let mut text = format!(
@@ -251,7 +253,8 @@ fn state_warning(cluster: &ClusterStatus) -> String {
     if differing.is_empty() {
         return String::new();
     }
-    let (nodes, own) = (list(&differing), cluster.answered_by);
+    let nodes = list(&differing);
+    let own = cluster.answered_by;
     format!("STATES DIFFER: node {nodes} and node {own} at the same index of the log; see 'flotilla sync verify'\n")
 }
 
@@ -270,7 +273,8 @@ fn replica_warning(cluster: &ClusterStatus) -> String {
 
 /// The progress of rebalancing, and the reasons for which copies are not being made; normally empty.
 fn copy_progress(node: &NodeStatus) -> String {
-    let (status, number) = (&node.files.rebalancing, node.node);
+    let status = &node.files.rebalancing;
+    let number = node.node;
     let parts = [
         (status.contents_to_copy, format!("{} contents to copy for zones", status.contents_to_copy)),
         (status.contents_with_surplus, format!("{} contents with a surplus copy", status.contents_with_surplus)),
@@ -347,7 +351,8 @@ fn queue_warnings(cluster: &ClusterStatus) -> String {
     if cluster.queue.held > 0 {
         text.push_str(&format!("        {} held: see 'flotilla transfer list --state held'\n", cluster.queue.held));
     }
-    let (names, count) = (&cluster.paused_lanes, cluster.lanes_paused);
+    let names = &cluster.paused_lanes;
+    let count = cluster.lanes_paused;
     if count > 0 {
         let more = count.saturating_sub(names.len() as u64);
         let rest = if more > 0 { format!(" and {more} more") } else { String::new() };

@@ -34,7 +34,8 @@ pub(super) async fn run(command: TrackingCommand, format: Format) -> Result<()> 
     let TrackingCommand::List { connection, after, list } = command else {
         return answer(format, &flotilla_tracking::SCHEMA, ToString::to_string);
     };
-    let (client, positions) = (connect(&connection)?, Cell::new((0, 0)));
+    let client = connect(&connection)?;
+    let positions = Cell::new((0, 0));
     let fetch = async |cursor: Option<u64>, size: usize| {
         let page = call(client.tracking_feed(&FeedQuery { after: cursor.or(after), limit: Some(size) }).await)?;
         positions.set((page.position, page.last_position));

@@ -121,7 +121,8 @@ pub(crate) enum TransfersCommand {
 pub(super) async fn run(command: TransfersCommand, format: Format) -> Result<()> {
     match command {
         TransfersCommand::List { connection, watch, search, list } => {
-            let (client, query) = (connect(&connection)?, search.query(None));
+            let client = connect(&connection)?;
+            let query = search.query(None);
             if query.value.is_some() {
                 crate::output::remark("note: --value can miss files in large archives, and those from before 0.11");
             }
@@ -173,7 +174,8 @@ fn destinations(row: &TransferView) -> String {
         return String::new();
     }
     let lines = row.destinations.iter().map(|one| {
-        let (attempts, reason) = (one.attempts.to_string(), or_dash(one.reason.as_ref()));
+        let attempts = one.attempts.to_string();
+        let reason = or_dash(one.reason.as_ref());
         [one.title(), one.shown_state(), attempts, or_dash(one.at), or_dash(one.event), one.shown_paths(), reason]
     });
     format!("{}\n\n", table(["destination", "state", "attempts", "time", "event", "name there", "reason"], lines))

@@ -49,7 +49,8 @@ fn if_current(view: &ZonesView, figure: String) -> String {
 }
 
 fn if_lost(view: &ZonesView, zone: &ZoneView) -> [String; 6] {
-    let (loss, needed) = (&zone.if_lost, view.majority_votes);
+    let loss = &zone.if_lost;
+    let needed = view.majority_votes;
     let free = loss.free_bytes.map_or_else(|| "unknown".to_owned(), bytes);
     [
         zone.name.clone(),

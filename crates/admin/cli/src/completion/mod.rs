@@ -49,7 +49,8 @@ pub(crate) fn print_script(arguments: &CompletionsArguments, format: Format) -> 
 }
 
 fn script_of_clap(shell: &str) -> Result<String> {
-    let (shells, mut script) = (Shells::builtins(), Vec::new());
+    let shells = Shells::builtins();
+    let mut script = Vec::new();
     let adapter = shells.completer(shell).with_context(|| format!("there is no completion for {shell}"))?;
     adapter.write_registration(VARIABLE, PROGRAM, PROGRAM, PROGRAM, &mut script)?;
     String::from_utf8(script).context("the script is not text")
@@ -72,7 +73,8 @@ fn complete_with_clap(shell: &str, request: &[String]) -> Result<Vec<String>> {
     let words: Vec<String> = request.iter().enumerate().map(unquoted).collect();
     let index = std::env::var("_CLAP_COMPLETE_INDEX").ok().and_then(|index| index.parse().ok());
     let line = Line { current: index.unwrap_or(words.len().saturating_sub(1)), words };
-    let (shells, mut text) = (Shells::builtins(), Vec::new());
+    let shells = Shells::builtins();
+    let mut text = Vec::new();
     let adapter = shells.completer(shell).with_context(|| format!("there is no completion for {shell}"))?;
     let folder = std::env::current_dir().ok();
     adapter.write_complete(&mut line.definition(), line.arguments(), folder.as_deref(), &mut text)?;

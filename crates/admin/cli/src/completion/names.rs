@@ -86,7 +86,9 @@ pub(super) struct Source {
 impl Source {
     /// `first_argument` is the first word after the command that is no option.
     pub(super) fn of_line(words: &[String], first_argument: Option<&str>) -> Self {
-        let (options, mut connection, mut account) = (connection_options(), Vec::new(), first_argument);
+        let options = connection_options();
+        let mut connection = Vec::new();
+        let mut account = first_argument;
         for (index, word) in words.iter().enumerate() {
             let next = words.get(index + 1).map(|value| (word.as_str(), value.as_str()));
             let Some((name, value)) = word.split_once('=').or(next) else { continue };
@@ -111,7 +113,9 @@ impl Source {
     }
 
     fn candidates(&self, kind: Kind, typed: &str) -> Vec<CompletionCandidate> {
-        let (source, beginning, (sender, receiver)) = (self.clone(), typed.to_owned(), mpsc::channel());
+        let source = self.clone();
+        let beginning = typed.to_owned();
+        let (sender, receiver) = mpsc::channel();
         // Files and DNS can block too, so the time limit is outside the thread. The end of the process ends the thread.
         std::thread::spawn(move || drop(sender.send(source.look_up(kind, &beginning))));
         let names = receiver.recv_timeout(PATIENCE).ok().and_then(Result::ok).unwrap_or_default();

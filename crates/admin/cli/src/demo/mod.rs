@@ -135,7 +135,8 @@ async fn build(
     }
     let places =
         if arguments.zones { Place::two_zones_and_a_witness() } else { vec![Place::default(); usize::from(nodes)] };
-    let (network, dir) = (NodeNetwork::Loopback, &arguments.dir);
+    let network = NodeNetwork::Loopback;
+    let dir = &arguments.dir;
     let tell = |step: Step| progress.say(&step_text(&step));
     let mut cluster = LocalCluster::start_in_places(network, binary, dir, &places, base_port, &[], tell).await?;
     let error = match check(&mut cluster, arguments.zones, progress).await {

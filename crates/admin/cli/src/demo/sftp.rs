@@ -55,7 +55,8 @@ pub(super) async fn prepare(cluster: &LocalCluster) -> Result<()> {
 /// The command that opens a session with this node.
 pub(super) fn command(cluster: &LocalCluster, node: &LocalNode) -> String {
     let (host, port) = address(node);
-    let (key, known) = (key_file(cluster), known_hosts_file(cluster));
+    let key = key_file(cluster);
+    let known = known_hosts_file(cluster);
     format!("sftp -P {port} -i {} -o UserKnownHostsFile={} {ACCOUNT}@{host}", key.display(), known.display())
 }
 

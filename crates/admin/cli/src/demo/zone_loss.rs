@@ -40,7 +40,8 @@ pub(crate) struct ZoneLoss {
 
 impl ZoneLoss {
     pub(super) fn text(&self) -> String {
-        let (first, second) = (&self.lost_zone, &self.second_lost_zone);
+        let first = &self.lost_zone;
+        let second = &self.second_lost_zone;
         let seconds = |ms: u128| format!("{:.1} s", ms as f64 / 1000.0);
         [
             format!("1. {} files were uploaded, each with copies in both zones.", self.files_before),
@@ -77,12 +78,14 @@ pub(super) async fn show(cluster: &mut LocalCluster, partner: &Partner, progress
     check_two_zones(cluster, &transfers).await?;
 
     let (first, second) = zones_by_primary(cluster, &settled_status(cluster).await?);
-    let (returning, surviving) = (cluster.nodes_in(first)?, cluster.nodes_in(second)?);
+    let returning = cluster.nodes_in(first)?;
+    let surviving = cluster.nodes_in(second)?;
     wait_until_dispensable(cluster, surviving[0], first).await?;
     progress.say(&format!("killing zone {first}, which has the primary"));
     cluster.kill_zone(first)?;
     let killed = Instant::now();
-    let (entry, name) = (&cluster.nodes[surviving[0]], &during[0]);
+    let entry = &cluster.nodes[surviving[0]];
+    let name = &during[0];
     let send = async || upload(cluster, entry, name, &partner.password, contents(name)).await.map(Some);
     wait_closely("the other zone accepts an upload", DEADLINE, send).await?;
     let upload_pause_ms = killed.elapsed().as_millis();

@@ -64,7 +64,8 @@ impl ListArguments {
     ) -> Result<ListPage<T, C>> {
         let mut page =
             ListPage { items: Vec::new(), next_cursor: self.cursor::<C>()?, remaining: None, gaps: Vec::new() };
-        let (limit, mut matcher) = (self.limit.unwrap_or(usize::MAX), RowMatcher::new(&self.filter));
+        let limit = self.limit.unwrap_or(usize::MAX);
+        let mut matcher = RowMatcher::new(&self.filter);
         let mut shorter = None;
         loop {
             let wanted = limit - page.items.len();

@@ -134,7 +134,8 @@ impl Collector {
             asked.spawn(async move { (answered_by, client.status().await) });
         }
         for (id, (_, client)) in &self.members {
-            let (id, client) = (*id, client.clone());
+            let id = *id;
+            let client = client.clone();
             asked.spawn(async move { (id, client.status().await) });
         }
         let mut nodes = BTreeMap::new();

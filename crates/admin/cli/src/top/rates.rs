@@ -85,12 +85,14 @@ fn rates(before: &ClusterSnapshot, now: &ClusterSnapshot, elapsed_s: f64) -> Rat
         bytes_in: rate(before.bytes_in_total, now.bytes_in_total),
         bytes_out: rate(before.bytes_out_total, now.bytes_out_total),
     };
-    let (old, new) = (&before.statistics, &now.statistics);
+    let old = &before.statistics;
+    let new = &now.statistics;
     let of_node = |(id, status): (&NodeId, &NodeStatus)| {
         before.nodes.get(id).map(|old| (*id, traffic(&old.gateway, &status.gateway)))
     };
     let processors = |(id, status): (&NodeId, &NodeStatus)| {
-        let (old, new) = (before.nodes.get(id)?.process?, status.process?);
+        let old = before.nodes.get(id)?.process?;
+        let new = status.process?;
         Some((*id, rate(old.cpu_ms_total, new.cpu_ms_total) / 1000.0))
     };
     let lane = |lane: &LaneView| {

@@ -112,7 +112,8 @@ pub fn is_closed_port_of_dead_node(cluster: &ClusterStatus, finding: &Finding) -
 }
 
 fn of_node(cluster: &ClusterStatus, node: &ClusterNode, has_quorum: bool, now: Timestamp) -> Option<Alert> {
-    let (name, page) = (cluster.label(node.node), format!("cluster/nodes/{}", node.node));
+    let name = cluster.label(node.node);
+    let page = format!("cluster/nodes/{}", node.node);
     if node.version.is_empty() {
         return Some(alert(
             Warning,
@@ -255,7 +256,8 @@ fn of_background_work(name: &str, page: &str, files: &flotilla_api::FilesStatus)
 }
 
 fn of_status(cluster: &ClusterStatus, status: &NodeStatus, now: Timestamp) -> Vec<Alert> {
-    let (name, mut alerts) = (cluster.label(status.node), Vec::new());
+    let name = cluster.label(status.node);
+    let mut alerts = Vec::new();
     let page = format!("cluster/nodes/{}", status.node);
     alerts.extend(of_background_work(&name, &page, &status.files));
     for address in &status.rival_nodes {
@@ -366,7 +368,8 @@ fn of_copies(nodes: &[&NodeStatus]) -> Option<Alert> {
 }
 
 fn of_queue(cluster: &ClusterStatus) -> Vec<Alert> {
-    let (queue, room) = (&cluster.queue, &cluster.room);
+    let queue = &cluster.queue;
+    let room = &cluster.room;
     let mut alerts = Vec::new();
     match room.level.as_str() {
         "full" => {

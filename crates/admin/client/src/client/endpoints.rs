@@ -143,7 +143,8 @@ impl Nodes {
         if bases.is_empty() {
             return Err(wrong("", "no node was specified".to_owned()));
         }
-        let (urls, name) = (endpoints.urls.clone(), endpoints.name.clone());
+        let urls = endpoints.urls.clone();
+        let name = endpoints.name.clone();
         let finder = Arc::new(Finder::new(endpoints.dialler.clone(), endpoints.connect_timeout));
         Ok(Self {
             urls,
@@ -164,7 +165,8 @@ impl Nodes {
 
     /// The indexes of all nodes, starting with the one that responded last.
     pub(super) fn in_turn(&self) -> impl Iterator<Item = usize> + use<> {
-        let (first, count) = (self.current.load(Ordering::Relaxed), self.urls.len());
+        let first = self.current.load(Ordering::Relaxed);
+        let count = self.urls.len();
         (0..count).map(move |step| (first + step) % count)
     }
 

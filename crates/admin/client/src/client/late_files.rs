@@ -73,7 +73,8 @@ impl Client {
         changes: &LateChanges,
         approved: Option<&LateFilesList>,
     ) -> Result<LateChangesMade, ClientError> {
-        let (permission, cluster_id) = (permission.to_owned(), cluster_id.to_owned());
+        let permission = permission.to_owned();
+        let cluster_id = cluster_id.to_owned();
         let request = LateChangesRequest {
             permission,
             cluster_id,

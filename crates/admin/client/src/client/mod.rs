@@ -119,7 +119,8 @@ impl Client {
             .timeout(endpoints.request_timeout)
             .build()
             .map_err(|source| ClientError::Build { source })?;
-        let (user, emergency) = (endpoints.user.clone(), endpoints.emergency.as_deref().map(calls::segment));
+        let user = endpoints.user.clone();
+        let emergency = endpoints.emergency.as_deref().map(calls::segment);
         let request_reason = endpoints.request_reason.as_deref().map(calls::segment);
         Ok(Self {
             http,
@@ -272,7 +273,8 @@ impl Client {
         };
         let response = self.http.execute(request).await.map_err(failed)?;
         self.nodes.report_staleness(index, &response);
-        let (status, gaps) = (response.status(), response.headers().get(flotilla_api::RecordGap::HEADER).cloned());
+        let status = response.status();
+        let gaps = response.headers().get(flotilla_api::RecordGap::HEADER).cloned();
         match collect(response).await.map_err(failed)? {
             Some(body) => Ok(Answer { place, status, body, gaps }),
             None => Err(ClientError::TooLarge { url: place }),

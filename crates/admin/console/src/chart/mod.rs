@@ -140,7 +140,8 @@ impl Chart {
     /// A text alternative for screen readers.
     fn in_words(&self) -> String {
         let told = self.lines.iter().filter_map(|line| {
-            let (last, most) = (line.last.as_ref()?, self.subject.unit.text(line.most));
+            let last = line.last.as_ref()?;
+            let most = self.subject.unit.text(line.most);
             let name = &line.name;
             Some(if self.is_bars {
                 format!("{name}: {last} in total, at most {most} in one bar")
@@ -161,7 +162,8 @@ enum Kind {
 
 /// `below` holds the height of the bars already drawn in each step.
 fn path_of(values: &[Option<f64>], kind: Kind, below: &mut [f64], end: f64) -> String {
-    let (x, y) = (Scale::from_zero(values.len() as f64, 0.0, WIDTH), Scale::from_zero(end, HEIGHT, 0.0));
+    let x = Scale::from_zero(values.len() as f64, 0.0, WIDTH);
+    let y = Scale::from_zero(end, HEIGHT, 0.0);
     let points: Vec<_> =
         values.iter().enumerate().map(|(step, y)| path::Point { x: step as f64 + 0.5, y: *y }).collect();
     if kind == Kind::Bars {
@@ -181,7 +183,8 @@ fn first_step_ms(subject: Subject) -> u64 {
 
 /// The mean of the points in each step, or their sum.
 fn steps_of(subject: Subject, line: &Line, is_sum: bool) -> Vec<Option<f64>> {
-    let (begin_ms, step_ms) = (first_step_ms(subject), subject.period.step_ms);
+    let begin_ms = first_step_ms(subject);
+    let step_ms = subject.period.step_ms;
     let mut steps = vec![(0.0, 0.0); subject.period.steps()];
     for point in &line.points {
         let step = point.at_ms.checked_sub(begin_ms).map(|passed_ms| (passed_ms / step_ms) as usize);

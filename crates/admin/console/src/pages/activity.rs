@@ -56,7 +56,8 @@ async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -
         ..ActivityQuery::default()
     };
     if let Some(is_oldest_first) = list.is_oldest_first().filter(|_| list.is_table()) {
-        let (admin, scope) = (visitor.admin.clone(), visitor.read_of()?.into_scope());
+        let admin = visitor.admin.clone();
+        let scope = visitor.read_of()?.into_scope();
         let part = async move |cursor| {
             let query = ActivityQuery { cursor, limit: Some(PART_ROWS), ..query.clone() };
             activity::search_part(&admin, scope.clone(), query, is_oldest_first).await

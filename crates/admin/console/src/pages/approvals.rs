@@ -64,7 +64,8 @@ async fn list(visitor: Visitor) -> Answer {
             seconds if seconds.is_multiple_of(3600) => format!("{}h", seconds / 3600),
             seconds => format!("{seconds}s"),
         };
-    let (frame, always) = (visitor.frame("Approvals", Section::Approvals), ChangeKind::Access.description());
+    let frame = visitor.frame("Approvals", Section::Approvals);
+    let always = ChangeKind::Access.description();
     Ok(page(&ListPage { frame, policy, kinds, always, lifetime, requests }))
 }
 

@@ -102,7 +102,8 @@ pub(super) async fn held(
     account: Option<&str>,
     count: usize,
 ) -> Result<WithPartners<EventView>, ApiError> {
-    let (state, account) = (Some(flotilla_model::EventState::HELD.to_owned()), account.map(str::to_owned));
+    let state = Some(flotilla_model::EventState::HELD.to_owned());
+    let account = account.map(str::to_owned);
     let query = EventQuery { state, account, ..EventQuery::default() };
     let part = Part { sort: "since".to_owned(), ..Part::first(count) };
     let found = crate::resources::events::search(&visitor.admin, visitor.read_of()?, query, None, part).await?;

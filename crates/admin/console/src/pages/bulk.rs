@@ -184,7 +184,8 @@ async fn ids(visitor: &Visitor, selection: &Selection) -> Result<Vec<u64>, ApiEr
         return causes::ids(&visitor.admin, visitor.read_of()?, &selection.account, &selection.state, &selection.cause)
             .await;
     }
-    let (mut found, mut cursor) = (Vec::new(), None);
+    let mut found = Vec::new();
+    let mut cursor = None;
     loop {
         let query = web::Query(selection.query(cursor));
         let part = events::ids(visitor.admin.clone(), visitor.read_of()?, query).await?.into_inner();
@@ -225,7 +226,9 @@ async fn act(Form { visitor, fields: selection }: Form<Selection>) -> Answer {
         return question(&visitor, selection, found, true);
     }
     found.truncate(EVENTS_MAX);
-    let (mut changed, mut refused, mut failure) = (0, Vec::new(), None);
+    let mut changed = 0;
+    let mut refused = Vec::new();
+    let mut failure = None;
     for part in found.chunks(CHANGED_EVENTS_MAX) {
         match change(&visitor, selection.deed, part, &attempts).await {
             Ok(done) => {
@@ -257,7 +260,8 @@ async fn change(
     attempts: &BTreeMap<u64, u32>,
 ) -> Result<EventsChanged, ApiError> {
     let ids = part.iter().copied().map(flotilla_model::EventId).collect();
-    let (admin, operate) = (visitor.admin.clone(), visitor.operate_of()?);
+    let admin = visitor.admin.clone();
+    let operate = visitor.operate_of()?;
     let done = match deed {
         BulkAction::Retry | BulkAction::CurrentRoute => {
             let request = RetryManyRequest { ids, steps: None, current_route: deed == BulkAction::CurrentRoute };

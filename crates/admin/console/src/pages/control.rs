@@ -67,7 +67,8 @@ struct Change {
 }
 
 async fn change(Form { visitor, fields }: Form<Change>) -> Answer {
-    let (admin, operate) = (visitor.admin.clone(), visitor.operate()?);
+    let admin = visitor.admin.clone();
+    let operate = visitor.operate()?;
     let operation = Body(ManagerOperation { node: fields.node });
     let done = if fields.is_stopped {
         transaction_manager::stop(admin, operate, operation).await?;

@@ -117,7 +117,9 @@ fn check_case(fields: &EventForm, found: Result<&EventView, &ApiError>) -> Resul
 }
 
 async fn act(Form { visitor, fields }: Form<EventForm>, id: web::Path<u64>) -> Answer {
-    let (admin, operate, event) = (visitor.admin.clone(), visitor.operate_of()?, *id);
+    let admin = visitor.admin.clone();
+    let operate = visitor.operate_of()?;
+    let event = *id;
     // Read the event first, because it may finish soon; the file's page then shows the outcome.
     let found = events::show(admin.clone(), visitor.read_of()?, web::Path::from(event)).await;
     check_case(&fields, found.as_deref())?;

@@ -96,7 +96,8 @@ async fn block_live(visitor: Visitor) -> Answer {
 }
 
 async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<DeadlineFilter>) -> Answer {
-    let (filter, mut part) = (filter.into_inner(), list.part());
+    let filter = filter.into_inner();
+    let mut part = list.part();
     if part.sort.is_empty() {
         USUAL_SORT.clone_into(&mut part.sort);
     }
@@ -128,7 +129,9 @@ async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<DeadlineFi
 
 fn cells(row: DeadlineView) -> [String; 10] {
     let last = row.results.first().map(|result| result.state.clone()).unwrap_or_default();
-    let (due, group) = (row.due_at.map(|at| at.to_string()).unwrap_or_default(), row.group.unwrap_or_default());
-    let (files, needed) = (row.files.len().to_string(), row.needed.to_string());
+    let due = row.due_at.map(|at| at.to_string()).unwrap_or_default();
+    let group = row.group.unwrap_or_default();
+    let files = row.files.len().to_string();
+    let needed = row.needed.to_string();
     [row.account, row.name, group, row.summary, row.state, due, files, needed, row.problem.unwrap_or_default(), last]
 }

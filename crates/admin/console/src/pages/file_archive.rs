@@ -93,7 +93,8 @@ async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -
     if list.is_table() {
         return table("archive", COLUMNS, found.items.into_iter().map(cells));
     }
-    let (frame, pager) = (visitor.frame("Archive", Section::Archive), list.pager(PATH, "-time", found.total));
+    let frame = visitor.frame("Archive", Section::Archive);
+    let pager = list.pager(PATH, "-time", found.total);
     Ok(page(&ArchivePage { frame, filter, files: found.items, total_bytes, pager }))
 }
 

@@ -108,7 +108,8 @@ async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -
     let filter = filter.into_inner();
     let query = filter.query()?;
     if let Some(is_oldest_first) = list.is_oldest_first().filter(|_| list.is_table()) {
-        let (admin, scope) = (visitor.admin.clone(), visitor.read_of()?.into_scope());
+        let admin = visitor.admin.clone();
+        let scope = visitor.read_of()?.into_scope();
         let part = async move |cursor| {
             let query = TransferQuery { cursor, limit: Some(PART_ROWS), ..query.clone() };
             transfers::search_part(&admin, scope.clone(), query, is_oldest_first).await

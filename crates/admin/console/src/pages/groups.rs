@@ -57,7 +57,8 @@ struct Addition {
 async fn add(Form { visitor, fields }: Form<Addition>) -> Answer {
     let name = fields.name.trim().to_owned();
     let change = GroupChange { notes: Some(fields.notes.trim().to_owned()), ..GroupChange::default() };
-    let (admin, path) = (visitor.admin.clone(), web::Path::from(name.clone()));
+    let admin = visitor.admin.clone();
+    let path = web::Path::from(name.clone());
     let made = groups::change(admin, visitor.administer()?, path, ONLY_NEW, Body(change)).await;
     made.map_err(name_taken)?;
     Ok(see_other(&format!("{PATH}/{name}?done=group-saved")))
@@ -104,7 +105,8 @@ async fn show(
     let filter = PartnerFilter { text: find.clone(), in_group: None, outside_group: Some(group.name.clone()) };
     let candidates =
         account_search::search(&visitor.admin, &visitor.read_of()?, &filter, &Part::first(CANDIDATES_SHOWN));
-    let (settings, may_add) = (SettingInputs::of(&group).with_scanners(&visitor), may_add(&visitor));
+    let settings = SettingInputs::of(&group).with_scanners(&visitor);
+    let may_add = may_add(&visitor);
     Ok(page(&GroupPage { frame, accounts: found.items, pager, settings, find, candidates, may_add, group }))
 }
 

@@ -83,11 +83,15 @@ struct EdgePage {
 
 fn edge(frame: Frame, view: &IntegrationView, settings: &EdgeSettings, checks: Vec<IntegrationCheck>) -> Answer {
     let address = view.urls.concat().trim_start_matches("edge://").to_owned();
-    let (name, version, ports) = (view.name.clone(), view.version, lines(&settings.ports));
-    let (allowed, banned, settings) = (lines(&settings.allowed), lines(&settings.banned), settings.clone());
+    let name = view.name.clone();
+    let version = view.version;
+    let ports = lines(&settings.ports);
+    let allowed = lines(&settings.allowed);
+    let banned = lines(&settings.banned);
+    let settings = settings.clone();
     let listen_address = lines(settings.listen_address.as_slice());
-    let (passive_ports, public_address) =
-        (lines(settings.passive_ports.as_slice()), lines(settings.public_address.as_slice()));
+    let passive_ports = lines(settings.passive_ports.as_slice());
+    let public_address = lines(settings.public_address.as_slice());
     Ok(page(&EdgePage {
         frame,
         name,
@@ -118,7 +122,9 @@ async fn shown(visitor: Visitor, name: String, checks: Vec<IntegrationCheck>) ->
     if name == "new" {
         visitor.administer()?;
         let frame = visitor.frame("Add a directory", Section::Integrations);
-        let (name, version, directory) = (String::new(), 0, DirectorySettings::default());
+        let name = String::new();
+        let version = 0;
+        let directory = DirectorySettings::default();
         let (urls, authorities_pem, partners, roles) = Default::default();
         return Ok(page(&IntegrationPage {
             frame,
@@ -282,14 +288,16 @@ pub(super) async fn store(
     version: u64,
     request: IntegrationRequest,
 ) -> Result<(), ApiError> {
-    let (admin, path) = (visitor.admin.clone(), web::Path::from(name.to_owned()));
+    let admin = visitor.admin.clone();
+    let path = web::Path::from(name.to_owned());
     let expected = Precondition(Some(version));
     let changed = integrations::change(admin, visitor.administer()?, path, expected, Body(request)).await;
     changed.map(drop).map_err(|error| if version == 0 { name_taken(error) } else { error })
 }
 
 async fn remove(Form { visitor, fields: Nothing {} }: Form<Nothing>, name: web::Path<String>) -> Answer {
-    let (guard, state) = (visitor.administer()?, visitor.admin.view().state);
+    let guard = visitor.administer()?;
+    let state = visitor.admin.view().state;
     let row = IntegrationName::parse(&name).ok().and_then(|name| state.integrations.get(&name));
     let next = match row.map(|row| row.kind.as_str()) {
         Some(Integration::SITE) => "/console/sites?done=site-removed",

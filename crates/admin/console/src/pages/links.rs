@@ -52,13 +52,17 @@ struct LinksPage {
 }
 
 fn cells(row: LinkView) -> [String; 9] {
-    let (subject, result, expires) = (row.subject(), row.result(), row.expires_at.to_string());
+    let subject = row.subject();
+    let result = row.result();
+    let expires = row.expires_at.to_string();
     [row.id.to_string(), row.account, row.to, row.made_by, subject, row.status, row.uses.to_string(), result, expires]
 }
 
 async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -> Answer {
     let filter = filter.into_inner();
-    let (account, to, open) = (filled(&filter.account), filled(&filter.to), !filter.open.is_empty());
+    let account = filled(&filter.account);
+    let to = filled(&filter.to);
+    let open = !filter.open.is_empty();
     let query = LinkQuery { account, to, open, ..LinkQuery::default() };
     let found = resource::search(&visitor.admin, visitor.read_of()?, query, list.part()).await?;
     if list.is_table() {
@@ -66,7 +70,8 @@ async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -
     }
     let state = visitor.admin.view().state;
     let is_off = !links::is_enabled(&state) || grants::check_available(&state).is_err();
-    let (frame, pager) = (visitor.frame("Links", Section::Links), list.pager(PATH, "-id", found.total));
+    let frame = visitor.frame("Links", Section::Links);
+    let pager = list.pager(PATH, "-id", found.total);
     Ok(page(&LinksPage { frame, filter, is_off, links: found.items, pager }))
 }
 
@@ -102,7 +107,8 @@ impl NewLinkPage {
 
 async fn form(visitor: Visitor, filter: web::Query<Filter>) -> Answer {
     visitor.administer()?;
-    let (state, frame) = (visitor.admin.view().state, visitor.frame("New link", Section::Links));
+    let state = visitor.admin.view().state;
+    let frame = visitor.frame("New link", Section::Links);
     let mut form = NewLinkPage {
         frame,
         filter: filter.into_inner(),

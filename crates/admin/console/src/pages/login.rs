@@ -80,7 +80,8 @@ pub(super) fn form(
 }
 
 fn login_page<'a>(admin: &Admin, next: &'a str, name: &'a str, error: Option<&'a ApiError>) -> LoginPage<'a> {
-    let (facts, sign_ons) = (admin.parts().facts.status(), admin.parts().sign_ons.as_ref());
+    let facts = admin.parts().facts.status();
+    let sign_ons = admin.parts().sign_ons.as_ref();
     LoginPage {
         assets: &ASSETS,
         cluster: admin.view().state.cluster().name.clone(),
@@ -129,7 +130,8 @@ pub(super) fn local(next: &str) -> &str {
 struct Nothing {}
 
 async fn log_out(request: HttpRequest, Form { visitor, fields: Nothing {} }: Form<Nothing>) -> Answer {
-    let (admin, name) = (visitor.admin.clone(), AccountName::parse(&visitor.caller.name).ok());
+    let admin = visitor.admin.clone();
+    let name = AccountName::parse(&visitor.caller.name).ok();
     let ended = sessions::end_current(visitor.admin, request.clone(), Anybody(visitor.caller)).await?;
     // Log out at the provider too; otherwise the next click on its login button would log the user straight back in.
     let state = admin.view().state;

@@ -66,7 +66,8 @@ async fn list(visitor: Visitor, list: ListRequest, web::Query(filter): web::Quer
     if list.is_table() {
         return table("migration", COLUMNS, found.items.into_iter().map(cells));
     }
-    let (frame, pager) = (visitor.frame("Migration", Section::Migration), list.pager(PATH, "", found.total));
+    let frame = visitor.frame("Migration", Section::Migration);
+    let pager = list.pager(PATH, "", found.total);
     Ok(page(&MigrationPage { frame, filter, stages, moves: found.items, pager }))
 }
 

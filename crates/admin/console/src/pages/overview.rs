@@ -137,8 +137,10 @@ async fn show(visitor: Visitor, request: HttpRequest) -> Answer {
     let first_steps = if frame.may_administer { first_steps::read(&visitor).await? } else { Vec::new() };
     let cookies = request.headers().get_all(COOKIE).filter_map(|value| value.to_str().ok());
     let hides_first_steps = cookies.flat_map(|line| line.split(';')).any(|cookie| cookie.trim() == FIRST_STEPS_HIDDEN);
-    let (now, load) = (now(&visitor, &frame).await?, load(&visitor).await?);
-    let (expected, latest) = (super::expected_files::block(&visitor)?, latest(&visitor).await?);
+    let now = now(&visitor, &frame).await?;
+    let load = load(&visitor).await?;
+    let expected = super::expected_files::block(&visitor)?;
+    let latest = latest(&visitor).await?;
     Ok(page(&OverviewPage { frame, first_steps, hides_first_steps, now, expected, load, latest }))
 }
 
@@ -200,7 +202,8 @@ async fn now(visitor: &Visitor, frame: &Frame) -> Result<Now, ApiError> {
 }
 
 async fn load(visitor: &Visitor) -> Result<Load, ApiError> {
-    let (admin, now) = (&visitor.admin, from_ms(now_ms()));
+    let admin = &visitor.admin;
+    let now = from_ms(now_ms());
     visitor.read()?;
     let period = Period::DAY;
     let most = super::statistics::GLANCED_MAX;
@@ -235,7 +238,8 @@ fn ships(visitor: &Visitor, history: &History, statuses: &[NodeStatus], now: Tim
         let cpu = processors.zip(machine).map(|(busy, machine)| busy / machine.processors.max(1) as f64 * 100.0);
         let status = statuses.iter().find(|status| status.node == node.node);
         let used = |status: &NodeStatus| {
-            let (free, size) = (status.files.disk_free_bytes, status.files.disk_size_bytes);
+            let free = status.files.disk_free_bytes;
+            let size = status.files.disk_size_bytes;
             size.saturating_sub(free).saturating_mul(100).checked_div(size)
         };
         let is_down = !node.is_up || node.role == NodeRole::Down;

@@ -116,7 +116,8 @@ struct NewKeys {
 }
 
 async fn add_keys(Form { visitor, fields }: Form<NewKeys>, path: LoginPath) -> Answer {
-    let (login, listed) = (find(&visitor, path).await?, words(&fields.networks));
+    let login = find(&visitor, path).await?;
+    let listed = words(&fields.networks);
     // A text without entries is passed on to be refused, because an empty list would allow every address.
     let networks = if listed.is_empty() { Vec::from_iter(filled(&fields.networks)) } else { listed };
     let request =

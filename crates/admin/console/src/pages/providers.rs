@@ -116,7 +116,8 @@ async fn metadata(visitor: Visitor, request: HttpRequest, name: web::Path<String
         .sign_on
         .filter(|settings| settings.saml)
         .ok_or_else(|| ApiError::not_found("this is no SAML provider"))?;
-    let (state, own) = (visitor.admin.view().state, format!("https://{}", request.connection_info().host()));
+    let state = visitor.admin.view().state;
+    let own = format!("https://{}", request.connection_info().host());
     let nodes = || state.members.values().filter(|member| member.is_full());
     let consoles =
         [own.as_str()].into_iter().chain(nodes().map(|node| node.admin_url.as_str())).map(|url| (url, "console"));

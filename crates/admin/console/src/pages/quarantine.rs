@@ -30,7 +30,8 @@ struct Filter {
 }
 
 async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -> Answer {
-    let (contains, wanted) = (filter.contains.clone(), filter.contains.trim().to_lowercase());
+    let contains = filter.contains.clone();
+    let wanted = filter.contains.trim().to_lowercase();
     let mut files = quarantine::list(visitor.admin.clone(), visitor.administer()?).await?.into_inner().items;
     files.retain(|row| [&row.path, &row.account, &row.reason].iter().any(|text| text.to_lowercase().contains(&wanted)));
     let found = select(files.into_iter(), &list.part(), |row, column| match column {
@@ -58,7 +59,8 @@ struct Decision {
 }
 
 async fn decide(Form { visitor, fields }: Form<Decision>) -> Answer {
-    let (admin, id) = (visitor.admin.clone(), web::Path::from(fields.file));
+    let admin = visitor.admin.clone();
+    let id = web::Path::from(fields.file);
     if fields.releases {
         quarantine::release(admin, visitor.administer()?, id).await?;
         return Ok(see_other("/console/quarantine?done=file-released"));

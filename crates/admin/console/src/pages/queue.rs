@@ -93,7 +93,8 @@ async fn read(visitor: &Visitor, frame: &Frame, list: &ListRequest) -> Result<Li
 }
 
 async fn show(visitor: Visitor, list: ListRequest, which: web::Query<Which>) -> Answer {
-    let (frame, period) = (visitor.frame("Event queue", Section::Queue), Period::of_value(&which.period));
+    let frame = visitor.frame("Event queue", Section::Queue);
+    let period = Period::of_value(&which.period);
     let live = read(&visitor, &frame, &list).await?;
     if list.is_table() {
         let cells = |row: LaneView| {

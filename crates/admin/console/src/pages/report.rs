@@ -60,7 +60,8 @@ impl ReportPage {
     fn export_link(&self) -> String {
         let MonthlyReport { account, group, month, .. } = &self.report;
         // Valid names need no escaping in a query.
-        let (account, group) = (account.as_deref().unwrap_or_default(), group.as_deref().unwrap_or_default());
+        let account = account.as_deref().unwrap_or_default();
+        let group = group.as_deref().unwrap_or_default();
         format!("/console/report?month={month}&account={account}&group={group}&as=csv")
     }
 }
@@ -77,7 +78,9 @@ fn months(shown: Month) -> Vec<(String, String, bool)> {
 
 async fn show(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -> Answer {
     let filter = filter.into_inner();
-    let (account, group, month) = (filled(&filter.account), filled(&filter.group), filled(&filter.month));
+    let account = filled(&filter.account);
+    let group = filled(&filter.group);
+    let month = filled(&filter.month);
     let query = web::Query(MonthlyReportQuery { account, group, month });
     let mut report = reports::show(visitor.admin.clone(), visitor.read_of()?, query).await?.into_inner();
     if list.is_table() {

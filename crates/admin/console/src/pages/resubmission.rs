@@ -56,7 +56,8 @@ fn without_event(error: ApiError) -> ApiError {
 }
 
 async fn question(visitor: &Visitor, id: u64, query: ResubmissionQuery) -> Result<ResubmissionPage, ApiError> {
-    let (admin, path) = (visitor.admin.clone(), web::Path::from(id));
+    let admin = visitor.admin.clone();
+    let path = web::Path::from(id);
     let preview = resubmission::preview(admin, visitor.operate()?, path, web::Query(query.clone())).await;
     let plan = preview.map_err(without_event)?.into_inner();
     let title = match &plan.destination {
@@ -78,7 +79,8 @@ async fn ask(visitor: Visitor, id: web::Path<u64>, choice: web::Query<Choice>) -
 
 /// Asks first if the file was delivered before, and again if it has been delivered since the question.
 async fn resubmit(Form { visitor, fields }: Form<Choice>, id: web::Path<u64>) -> Answer {
-    let (id, query) = (*id, fields.query());
+    let id = *id;
+    let query = fields.query();
     let asked = question(&visitor, id, query.clone()).await?;
     if asked.plan.may_repeat() && fields.seen != Some(asked.plan.earlier_deliveries_total) {
         return Ok(page(&asked));

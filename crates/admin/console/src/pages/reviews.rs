@@ -118,7 +118,9 @@ fn expiry_cells(item: ExpiryView) -> [String; 9] {
 async fn expiries(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -> Answer {
     let filter = filter.into_inner();
     let days = filter.days()?.unwrap_or(ExpiryQuery::DAYS_DEFAULT);
-    let (kind, account, group) = (filled(&filter.kind), filled(&filter.account), filled(&filter.group));
+    let kind = filled(&filter.kind);
+    let account = filled(&filter.account);
+    let group = filled(&filter.group);
     let query = ExpiryQuery { within_days: Some(days), kind, account, group, ..ExpiryQuery::default() };
     let found = expiry::search(&visitor.admin, visitor.read_of()?, query, list.part()).await?;
     if list.is_table() {
@@ -184,7 +186,9 @@ fn access_cells(row: LoginReview) -> [String; 15] {
 
 async fn logins(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -> Answer {
     let filter = filter.into_inner();
-    let (only, account, group) = (filled(&filter.kind), filled(&filter.account), filled(&filter.group));
+    let only = filled(&filter.kind);
+    let account = filled(&filter.account);
+    let group = filled(&filter.group);
     let query = AccessQuery { only, account, group, unused_days: filter.days()?, ..AccessQuery::default() };
     let found = access::search(&visitor.admin, visitor.read_of()?, query, list.part()).await?;
     if list.is_table() {

@@ -45,7 +45,8 @@ struct WhichSchedule {
 }
 
 async fn list(visitor: Visitor, list: ListRequest, which: web::Query<WhichSchedule>) -> Answer {
-    let (query, wanted) = (web::Query(SchedulesQuery { account: None }), which.account.trim().to_lowercase());
+    let query = web::Query(SchedulesQuery { account: None });
+    let wanted = which.account.trim().to_lowercase();
     let mut schedules = schedules::list(visitor.admin.clone(), visitor.read_of()?, query).await?.into_inner().items;
     schedules.retain(|row| row.account.to_lowercase().contains(&wanted));
     let found = select(schedules.into_iter(), &list.part(), |row, column| match column {

@@ -82,8 +82,11 @@ async fn show(visitor: Visitor, query: web::Query<Query>) -> Answer {
     let mut frame = visitor.frame("Search", Section::Own);
     frame.search.clone_from(&text);
     if text.is_empty() {
-        let (files, accounts) = (Found { items: Vec::new(), total: 0 }, Found { items: Vec::new(), total: 0 });
-        let (event, settings, pages) = (None, Vec::new(), Vec::new());
+        let files = Found { items: Vec::new(), total: 0 };
+        let accounts = Found { items: Vec::new(), total: 0 };
+        let event = None;
+        let settings = Vec::new();
+        let pages = Vec::new();
         return Ok(page(&SearchPage {
             frame,
             text,

@@ -34,7 +34,8 @@ fn as_text(name: &str, sheet: &Sheet) -> HttpResponse {
 }
 
 async fn of_account(visitor: &Visitor, name: &str, query: &SheetQuery) -> Result<Sheet, ApiError> {
-    let (name, query) = (Name::from(name.to_owned()), web::Query(query.clone()));
+    let name = Name::from(name.to_owned());
+    let query = web::Query(query.clone());
     Ok(sheets::show(visitor.admin.clone(), visitor.read_of()?, name, query).await?.into_inner())
 }
 

@@ -105,7 +105,8 @@ impl StatisticsPage {
 
 async fn show(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -> Answer {
     let filter = filter.into_inner();
-    let (period, now) = (Period::of_value(&filter.period), from_ms(now_ms()));
+    let period = Period::of_value(&filter.period);
+    let now = from_ms(now_ms());
     let query = StatisticsQuery {
         account: filled(&filter.account),
         since: Some(from_ms(period.since_ms(now))),

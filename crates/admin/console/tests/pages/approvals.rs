@@ -11,10 +11,12 @@ use crate::scenes::upgraded;
 /// The consoles of root and bob, with four eyes on for accounts and parameters.
 async fn guarded() -> (Harness, Console, Console) {
     let harness = upgraded().await;
-    let (password, role) = (Some(PASSWORD.to_owned()), Some(AdministratorRole::Administrator));
+    let password = Some(PASSWORD.to_owned());
+    let role = Some(AdministratorRole::Administrator);
     let change = AdministratorChange { password, role, ..AdministratorChange::default() };
     harness.local().put_administrator("bob", &change).await.unwrap();
-    let (root, bob) = (Console::of(&harness, "root").await, Console::of(&harness, "bob").await);
+    let root = Console::of(&harness, "root").await;
+    let bob = Console::of(&harness, "bob").await;
     assert!(root.read("/console/approvals").await.contains("Four eyes is off"));
     root.send("/console/approvals", &[("accounts", "on"), ("parameters", "on"), ("lifetime_s", "8h")]).await;
     assert!(root.read("/console/approvals").await.contains("access, accounts"));
@@ -36,7 +38,8 @@ async fn a_form_files_one_request_and_a_second_administrator_approves_its_senten
     assert_eq!(passwords[0], passwords[1]);
     assert_eq!((harness.log.state().approvals.waiting(), harness.log.state().partners.accounts().len()), (1, 0));
 
-    let (own, other) = (root.read("/console/approvals/1").await, bob.read("/console/approvals/1").await);
+    let own = root.read("/console/approvals/1").await;
+    let other = bob.read("/console/approvals/1").await;
     assert!(own.contains("value=\"withdraw\"") && !own.contains("value=\"approve\""), "{own}");
     for part in ["Adds the partner ann.", "Limit on files: 77.", "1 partner: ann", "CHG &#60;7", "value=\"approve\""] {
         assert!(other.contains(part), "{part}: {other}");

@@ -26,7 +26,8 @@ async fn one_form_adds_a_partner_and_changes_its_certificates() {
 
     let page = save(&[("version", "0"), ("account", ""), ("file", ALICE), ("oaep_only", "true")]).await;
     assert!(page.contains("name=\"oaep_only\" value=\"true\" checked") && value(&page, "account") == "shop", "{page}");
-    let (version, old) = (value(&page, "version"), value(&page, "removed"));
+    let version = value(&page, "version");
+    let old = value(&page, "removed");
     let page = save(&[("version", version.as_str()), ("account", "shop"), ("certificates", CAROL)]).await;
     assert!(page.contains("CN=alice") && page.contains("CN=carol"), "{page}");
     let version = value(&page, "version");
@@ -54,7 +55,8 @@ async fn one_form_adds_a_partner_and_changes_its_certificates() {
 #[actix_web::test]
 async fn delegates_see_no_partner_and_operators_add_none() {
     let (harness, _) = scene().await;
-    let (dora, operator) = (Console::of(&harness, "dora").await, Console::of(&harness, "operator").await);
+    let dora = Console::of(&harness, "dora").await;
+    let operator = Console::of(&harness, "operator").await;
     for path in ["/console/as2", "/console/as2/sheets/shop", "/console/as2/certificates/shop/0"] {
         assert_eq!(dora.open(path).await.status(), StatusCode::FORBIDDEN, "{path}");
     }

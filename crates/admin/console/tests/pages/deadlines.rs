@@ -15,12 +15,14 @@ const HOUR_MS: u64 = 3_600_000;
 /// Does the primary's work: judges the deadline `after_ms`, and plans the next one for an hour from now.
 fn advance(harness: &Harness, after_ms: u64, now_ms: u64) {
     harness.log.apply(Command::Tick { now_ms });
-    let (state, due_ms) = (harness.log.state(), now_ms + HOUR_MS);
+    let state = harness.log.state();
+    let due_ms = now_ms + HOUR_MS;
     let times = Some(DeadlineTimes { opens_ms: 0, at_risk_ms: None, due_ms, closes_ms: due_ms });
     for account in ["ann", "bob"].map(|name| AccountName::parse(name).unwrap()) {
         let (key, row) = expectations::expectations_for(&state, &account).next().unwrap();
         for plan in [None, Some(DeadlinePlan { versions: (row.version, 0), after_ms, times })] {
-            let (account, key) = (account.clone(), key.clone());
+            let account = account.clone();
+            let key = key.clone();
             harness.log.apply(Command::Expectations(AdvanceDeadlines { account, key, plan, node: NodeId(2), now_ms }));
         }
     }

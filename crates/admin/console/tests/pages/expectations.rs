@@ -37,7 +37,8 @@ fn ann() -> ExpectationOwnerQuery {
 /// The fields that a browser sends for the page's form.
 fn fields_of(page: &str) -> Vec<(String, String)> {
     let form = page.split("action=\"/console/expectations\"").nth(1).unwrap().split("</form>").next().unwrap();
-    let (mut fields, mut menu) = (Vec::<(String, String)>::new(), "");
+    let mut fields = Vec::<(String, String)>::new();
+    let mut menu = "";
     for part in form.split('<').skip(1) {
         let (tag, text) = part.split_once('>').unwrap();
         let attribute = |name: &str| quoted(tag, &format!(" {name}=\"")).first().copied().unwrap_or_default();
@@ -70,7 +71,8 @@ async fn press(console: &Console, page: &str, button: &str, typed: &[(&str, &str
 }
 
 async fn text(answer: Response, status: StatusCode) -> String {
-    let (found, text) = (answer.status(), answer.text().await.unwrap());
+    let found = answer.status();
+    let text = answer.text().await.unwrap();
     assert_eq!(found, status, "{text}");
     text
 }
@@ -141,7 +143,8 @@ async fn all_errors_appear_together_with_the_input() {
     ];
     let sent = [&typed[..], &[("mail", "relay")]].concat();
     let refused = text(press(&root, &root.read(NEW).await, "review", &sent).await, StatusCode::BAD_REQUEST).await;
-    let (mut found, mut wrong) = (quoted(&refused, "data-field=\""), typed.map(|(name, _)| name));
+    let mut found = quoted(&refused, "data-field=\"");
+    let mut wrong = typed.map(|(name, _)| name);
     found.sort_unstable();
     wrong.sort_unstable();
     assert_eq!(found, wrong);
@@ -179,7 +182,8 @@ async fn opening_and_saving_changes_no_setting() {
         json!({ "kind": "deliver", "cron": "0 6 1 * *", "time_zone": "UTC", "mail": "relay", "to": ["ops@example.org"] }),
         json!({ "by": "23:59", "days": "mon-sun", "min_bytes": 1, "max_bytes": 1 << 30 }),
     ] {
-        let (given, client) = (settings(given), harness.local());
+        let given = settings(given);
+        let client = harness.local();
         client.put_expectation(&ann(), "daily", &given, None).await.unwrap();
         let before = client.expectation(&ann(), "daily").await.unwrap();
         let form = root.read(&format!("{NEW}&name=daily")).await;

@@ -28,12 +28,14 @@ async fn delivered() -> Harness {
     log.apply(Command::put_file_route(name("ann"), vec![publish]));
     log.apply(stored("ann", 3));
     log.apply(stored("bob", 4));
-    let (node, state) = (NodeId(2), log.state());
-    let (session, event) =
-        (state.members.get(&node).unwrap().session.unwrap(), state.queue.events().values().last().unwrap().id);
+    let node = NodeId(2);
+    let state = log.state();
+    let session = state.members.get(&node).unwrap().session.unwrap();
+    let event = state.queue.events().values().last().unwrap().id;
     log.apply(Command::Queue(Claim { node, session, count: 1, steal_after_ms: 0, now_ms: NOW_MS }));
     assert!(matches!(log.state().queue.events().get(&event).unwrap().state, EventState::Leased(_)));
-    let (target_account, target_path) = (name("bob"), FilePath::parse("in/a.txt").unwrap());
+    let target_account = name("bob");
+    let target_path = FilePath::parse("in/a.txt").unwrap();
     log.apply(Command::Runs(PublishFile(PublishFile {
         event,
         attempt: 1,
@@ -77,7 +79,8 @@ async fn a_delegate_lists_only_its_own_files_and_only_an_administrator_gets_cont
 #[actix_web::test]
 async fn a_delivered_file_is_resubmitted_only_after_its_deliveries_were_shown() {
     let harness = delivered().await;
-    let (root, events) = (Console::of(&harness, "root").await, || harness.log.state().queue.events().len());
+    let root = Console::of(&harness, "root").await;
+    let events = || harness.log.state().queue.events().len();
     let before = events();
     for fields in [&[][..], &[("seen", "0")]] {
         let question = root.send("/console/files/3/resubmit", fields).await.text().await.unwrap();

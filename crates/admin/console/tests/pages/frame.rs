@@ -38,7 +38,8 @@ async fn thirteen_entries_lead_to_every_page_and_each_tab_marks_its_entry() {
 async fn the_login_says_why_it_is_needed_and_leads_back_to_the_form() {
     let harness = upgraded().await;
     let session = Browser::of(&harness, "root").await;
-    let (cookie, url) = (harness.aged_cookie(&session.cookie, 3_600_000), format!("{}/console", harness.url()));
+    let cookie = harness.aged_cookie(&session.cookie, 3_600_000);
+    let url = format!("{}/console", harness.url());
     let page = harness.raw().get(format!("{url}/audit")).header("cookie", &cookie).send().await.unwrap();
     assert!(page.text().await.unwrap().contains("Your session has ended"));
     for (referrer, next) in
@@ -56,7 +57,8 @@ async fn the_login_says_why_it_is_needed_and_leads_back_to_the_form() {
 #[actix_web::test]
 async fn a_conflict_names_the_other_change() {
     let harness = upgraded().await;
-    let (root, name) = (Console::of(&harness, "root").await, "EventQueue.maxRetryCount");
+    let root = Console::of(&harness, "root").await;
+    let name = "EventQueue.maxRetryCount";
     let path = format!("/console/parameters/{name}");
     let version = value(&root.read(&path).await, "version");
     harness.local().set_parameter(name, Some("8"), None).await.unwrap();

@@ -25,7 +25,9 @@ async fn held_scene() -> (Harness, Client) {
     let leases = claim(&harness.log, 2);
     for (event, attempt) in leases.iter().copied() {
         let request = HoldRequest { reason: REASON.to_owned(), earlier: Some(TransferId(1)), repeats_step: false };
-        let (node, session, change) = (NodeId(2), SESSION, RunChange::Hold(request));
+        let node = NodeId(2);
+        let session = SESSION;
+        let change = RunChange::Hold(request);
         harness.log.apply(Command::Runs(ChangeRun(ChangeRun {
             event,
             attempt,
@@ -43,7 +45,8 @@ async fn held_scene() -> (Harness, Client) {
 #[actix_web::test]
 async fn a_held_file_is_shown_with_its_reason_and_its_earlier_file() {
     let (harness, _) = held_scene().await;
-    let (root, client) = (Console::of(&harness, "root").await, harness.local());
+    let root = Console::of(&harness, "root").await;
+    let client = harness.local();
     for page in
         ["overview", "attention", "accounts/ann/activity", "files/3", "queue/events/3", "queue/events?state=held"]
     {

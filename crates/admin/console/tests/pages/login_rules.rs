@@ -17,7 +17,9 @@ async fn start() -> (Harness, Console) {
 }
 
 fn set(harness: &Harness, parameter: &str, value: &str, days_ago: u64) {
-    let (name, value, now_ms) = (parameter.to_owned(), Some(value.to_owned()), now_ms() - days_ago * 86_400_000);
+    let name = parameter.to_owned();
+    let value = Some(value.to_owned());
+    let now_ms = now_ms() - days_ago * 86_400_000;
     let changed_by = "root".to_owned();
     harness.log.apply(Command::set_parameter(
         ParameterChange { name, node: None, value, expected_version: None },

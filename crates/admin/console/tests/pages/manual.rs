@@ -12,7 +12,8 @@ use crate::scenes::upgraded;
 #[actix_web::test]
 async fn the_manual_is_served_without_a_login() {
     let harness = Harness::start().await;
-    let (http, url) = (harness.raw(), |path: &str| format!("{}/manual/{path}", harness.url()));
+    let http = harness.raw();
+    let url = |path: &str| format!("{}/manual/{path}", harness.url());
     for (path, media_type) in [
         ("", "text/html; charset=utf-8"),
         ("runbooks/no-primary.html", "text/html; charset=utf-8"),
@@ -53,7 +54,8 @@ async fn a_large_file_is_compressed_for_clients_that_accept_it() {
     let harness = Harness::start().await;
     let url = format!("{}/manual/observability/grafana.json", harness.url());
     let get = async |accepted: &str| harness.raw().get(&url).header("accept-encoding", accepted).send().await.unwrap();
-    let (plain, packed) = (get("gzip;q=0").await, get("gzip, deflate, br, zstd").await);
+    let plain = get("gzip;q=0").await;
+    let packed = get("gzip, deflate, br, zstd").await;
     assert!(!plain.headers().contains_key("content-encoding"));
     assert_eq!(packed.headers()["content-encoding"], "gzip");
     let mut unpacked = String::new();

@@ -13,9 +13,11 @@ const PAGE: &str = "/console/accounts/ann/logins/erp@ann";
 async fn an_administrator_limits_a_login_and_a_delegate_sets_only_its_credentials() {
     let (harness, _) = scene().await;
     harness.log.apply(harness.log.state().use_formats(Release::newest(), "", NOW_MS));
-    let (client, new) = (harness.local(), PartnerLoginChange { kind: Some(LoginKind::Program), ..Default::default() });
+    let client = harness.local();
+    let new = PartnerLoginChange { kind: Some(LoginKind::Program), ..Default::default() };
     client.put_partner_login("ann", "erp@ann", &new, None).await.unwrap();
-    let (root, dora) = (Console::of(&harness, "root").await, Console::of(&harness, "dora").await);
+    let root = Console::of(&harness, "root").await;
+    let dora = Console::of(&harness, "dora").await;
     let send = async |console: &Console, fields: &[(&str, &str)]| {
         let version = value(&console.read(PAGE).await, "version");
         console.send(PAGE, &[fields, &[("version", version.as_str())]].concat()).await.status()

@@ -99,7 +99,8 @@ async fn export(harness: &Harness) -> String {
 #[actix_web::test]
 async fn only_edited_fields_change_and_a_stale_form_changes_nothing() {
     let (harness, root) = scene().await;
-    let (page, before) = (root.read(ANN).await, export(&harness).await);
+    let page = root.read(ANN).await;
+    let before = export(&harness).await;
     let (_, review) = submit(&root, ANN, &page, &[("do", "review")]).await;
     assert!(review.contains("Nothing changes."), "{review}");
 
@@ -164,8 +165,9 @@ async fn a_copy_has_nothing_that_leads_to_the_original() {
 #[actix_web::test]
 async fn a_delegate_sets_up_members_of_its_group_and_sees_no_other_names() {
     let (harness, _) = scene().await;
-    let (password, role, groups) =
-        (Some(PASSWORD.to_owned()), Some(AdministratorRole::Delegate), Some(vec!["south".to_owned()]));
+    let password = Some(PASSWORD.to_owned());
+    let role = Some(AdministratorRole::Delegate);
+    let groups = Some(vec!["south".to_owned()]);
     harness
         .local()
         .put_administrator("dora", &AdministratorChange { password, role, groups, ..Default::default() })

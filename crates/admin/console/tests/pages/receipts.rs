@@ -9,7 +9,8 @@ use crate::scenes::scene;
 #[actix_web::test]
 async fn the_page_of_a_file_links_to_its_receipt_once_the_cluster_can_sign() {
     let (harness, _) = scene().await;
-    let (dora, link) = (Console::of(&harness, "dora").await, "/console/files/1/receipt");
+    let dora = Console::of(&harness, "dora").await;
+    let link = "/console/files/1/receipt";
     assert!(!dora.read("/console/files/1").await.contains(link));
     harness.log.apply(harness.log.state().use_formats(Release::newest(), "", NOW_MS));
     harness.local().replace_audit_key().await.unwrap();

@@ -24,7 +24,8 @@ fn unescaped(text: &str) -> String {
 /// The fields that a browser submits for the draft on the page.
 pub(crate) fn fields_of(page: &str) -> Vec<(String, String)> {
     let form = page.split_once(" data-draft").unwrap_or_else(|| panic!("no draft: {page}")).1;
-    let (mut fields, mut list) = (Vec::new(), None);
+    let mut fields = Vec::new();
+    let mut list = None;
     for element in form.split("</form>").next().unwrap().split('<').skip(1) {
         let (tag, text) = element.split_once('>').unwrap();
         let attribute = |name: &str| quoted(tag, &format!(" {name}=\"")).first().map(|text| unescaped(text));
@@ -101,7 +102,8 @@ async fn all_errors_are_shown_at_once_and_the_input_is_kept() {
     ];
     let (status, refused) = press(&root, &page, "review", &typed).await;
     assert_eq!(status, StatusCode::BAD_REQUEST);
-    let (mut wrong, kept) = (quoted(&refused, "<li><a href=\"#field-"), fields_of(&refused));
+    let mut wrong = quoted(&refused, "<li><a href=\"#field-");
+    let kept = fields_of(&refused);
     wrong.sort_unstable();
     assert_eq!(
         wrong,
@@ -190,7 +192,8 @@ fn last_test(harness: &Harness) -> String {
 async fn the_test_panel_takes_a_sample() {
     let (harness, root) = start().await;
     put(&harness, "file.received", json!({"steps": [{"type": "when", "folder": "out"}, {"type": "checksum"}]})).await;
-    let (page, largest) = (root.read(&format!("{EDITOR}?account=ann")).await, "x".repeat(128 << 10));
+    let page = root.read(&format!("{EDITOR}?account=ann")).await;
+    let largest = "x".repeat(128 << 10);
     for ((subject, contents), expected) in [
         (("", largest.as_str()), "unsaved steps (when, checksum) with a sample of 131072 bytes as out/a b.csv"),
         (("in/b.csv", ""), "with a sample of 0 bytes as in/b.csv"),

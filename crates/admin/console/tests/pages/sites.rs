@@ -150,7 +150,8 @@ async fn long_lists_of_sites_and_keys_have_pages_and_a_search() {
         [Integration::SITE, Integration::PGP_KEY].into_iter().flat_map(|kind| (0..60).map(move |n| (kind, n)))
     {
         let urls = if kind == Integration::SITE { vec![format!("sftp://host-{number:02}.example")] } else { vec![] };
-        let (authorities_pem, settings) = (String::new(), "{}".to_owned());
+        let authorities_pem = String::new();
+        let settings = "{}".to_owned();
         harness.log.apply(Command::Integrations(PutIntegration {
             name: IntegrationName::parse(&format!("{kind}-{number:02}")).unwrap(),
             integration: Integration {

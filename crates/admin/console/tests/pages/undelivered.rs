@@ -21,7 +21,8 @@ async fn a_file_without_a_route_is_shown_with_its_reason() {
     harness.log.apply(harness.log.state().use_formats(Release::newest(), "", NOW_MS));
     let selector = Box::new(Selector { names: vec!["*.pgp".to_owned()], ..Selector::default() });
     let steps = vec![Step::When { selector, settings: r#"{"names":["*.pgp"]}"#.to_owned() }, Step::CHECKSUM];
-    let (account, kind) = (account("bob"), KindPattern::parse("file.received").unwrap());
+    let account = account("bob");
+    let kind = KindPattern::parse("file.received").unwrap();
     harness.log.apply(Command::Routes(PutKindRoute {
         account,
         kind,

@@ -76,7 +76,8 @@ impl FolderPki {
         node: Option<NodeId>,
         certificates: &[CertificateView],
     ) -> AuthorityView {
-        let (info, is_mine) = (&authority.info, authority.is_own || authority.is_former());
+        let info = &authority.info;
+        let is_mine = authority.is_own || authority.is_former();
         let fingerprint = info.fingerprint.to_string();
         let live = certificates.iter().filter(|view| view.authority.as_ref() == Some(&fingerprint));
         AuthorityView {

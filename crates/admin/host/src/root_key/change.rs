@@ -130,7 +130,8 @@ impl NodeFolder {
         let turn = wait_for_turn(&dir)?;
         // The change that held the turn may have rewritten the node file.
         let source = NodeConfig::load(node_file)?.node.root_key;
-        let (store, user) = (Store::existing(dir.pki()), NodeUser::of_node(node_file, &dir));
+        let store = Store::existing(dir.pki());
+        let user = NodeUser::of_node(node_file, &dir);
         Ok((Self { node_file: node_file.to_owned(), dir, store, source, user }, turn))
     }
 
@@ -187,7 +188,8 @@ impl NodeFolder {
         if matches!(source, RootKeySource::Credential(_) | RootKeySource::Command { .. }) {
             return Err(RootKeyError::NotRotatable { origin: source.to_string() });
         }
-        let (old, has_wrapped_secrets) = (Wrapper::fetch(source, self.user)?, self.store.has_wrapped_secrets());
+        let old = Wrapper::fetch(source, self.user)?;
+        let has_wrapped_secrets = self.store.has_wrapped_secrets();
         let opened = if has_wrapped_secrets { Some(old.open(&self.store.load_wrapped_keys()?)?) } else { None };
         let (former, current) = opened.map(|(wrapped, keys)| (wrapped.root_key_name(), keys)).unzip();
         let (RootKeySource::File(path), WrappingKey::Fetched(old_key)) = (source, &old.key) else {
@@ -219,7 +221,8 @@ impl NodeFolder {
         is_running: bool,
         plan: &mut Plan,
     ) -> Result<(), RootKeyError> {
-        let (Plan { steps, report }, fresh) = (plan, LocalKeys::generate()?);
+        let Plan { steps, report } = plan;
+        let fresh = LocalKeys::generate()?;
         report.source = Some(new.source.to_string());
         let first = new.wrap(current.as_ref().unwrap_or(&fresh))?;
         let name = first.root_key_name();

@@ -79,7 +79,8 @@ impl PlannedFile {
     /// New contents for an existing file, which keeps its owner and mode.
     pub(super) fn replacing(path: &Path, text: Zeroizing<String>) -> Result<Self, RootKeyError> {
         let failed = |source| RootKeyError::Write { path: path.to_owned(), source };
-        let (target, found) = (path.canonicalize().map_err(failed)?, path.metadata().map_err(failed)?);
+        let target = path.canonicalize().map_err(failed)?;
+        let found = path.metadata().map_err(failed)?;
         let owner = Some((found.uid(), found.gid())).filter(|_| rustix::process::geteuid().is_root());
         // Fail before the first step of a change, if possible.
         NamedTempFile::new_in(target.parent().unwrap_or(&target)).map_err(failed)?;

@@ -57,7 +57,8 @@ pub struct Protection {
 impl Protection {
     /// For `init`, `join`, `restore` and `recover`. Creates the key file if the source names a missing one.
     pub fn of_new_node(dir: &DataDir, source: Option<&RootKeySource>) -> Result<Self, RootKeyError> {
-        let (store, user) = (Store::open(dir.pki())?, NodeUser::of(&[dir.root()]));
+        let store = Store::open(dir.pki())?;
+        let user = NodeUser::of(&[dir.root()]);
         let wrapper = match source {
             Some(source) if !store.has_wrapped_secrets() => {
                 let (wrapper, new_file) = Wrapper::fetch_or_generate(source, user)?;

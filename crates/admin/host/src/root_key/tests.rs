@@ -67,14 +67,16 @@ fn the_node_starts_after_any_step_of_a_change_and_the_change_can_be_repeated() {
     ] {
         for done in 0..=steps {
             let host = Host::new(key);
-            let (change, (node, turn)) = (change(&host), NodeFolder::open(&host.dir.config_file()).unwrap());
+            let change = change(&host);
+            let (node, turn) = NodeFolder::open(&host.dir.config_file()).unwrap();
             let plan = node.plan(&change, is_running).unwrap();
             assert_eq!(plan.steps.len(), steps, "{change:?}");
             plan.steps[..done].iter().for_each(|step| step.carry_out(&node.store).unwrap());
             drop(turn);
             host.start().unwrap_or_else(|error| panic!("{change:?} after {done} steps: {error}"));
             host.change(&change).unwrap();
-            let (store, is_removed) = (host.start().unwrap(), matches!(change, RootKeyChange::Remove));
+            let store = host.start().unwrap();
+            let is_removed = matches!(change, RootKeyChange::Remove);
             assert_eq!((store.has_clear_secrets(), store.has_wrapped_secrets()), (is_removed, !is_removed));
             assert_eq!(show_root_key(&host.dir.config_file()).unwrap().notes, [""; 0]);
         }
@@ -84,7 +86,8 @@ fn the_node_starts_after_any_step_of_a_change_and_the_change_can_be_repeated() {
 #[test]
 fn a_missing_or_wrong_key_stops_the_start_and_changes_nothing() {
     let host = Host::new(Some("key"));
-    let (key, before) = (host.path("key"), host.files());
+    let key = host.path("key");
+    let before = host.files();
     let refused = |expected: &str| {
         let error = host.start().unwrap_err();
         assert!(error.is_permanent() && error.to_string().contains(expected), "{error}");
@@ -108,7 +111,8 @@ fn a_missing_or_wrong_key_stops_the_start_and_changes_nothing() {
 #[test]
 fn a_running_node_survives_a_rotation_and_a_stopped_node_gets_a_new_local_key() {
     let host = Host::new(Some("key"));
-    let (running, lock) = (host.start().unwrap(), host.dir.lock().unwrap());
+    let running = host.start().unwrap();
+    let lock = host.dir.lock().unwrap();
     let old_key = fs::read(host.path("key")).unwrap();
     host.change(&RootKeyChange::Rotate).unwrap();
     assert!(matches!(host.change(&RootKeyChange::Remove), Err(RootKeyError::DataDir(DataDirError::Locked { .. }))));

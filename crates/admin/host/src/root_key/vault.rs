@@ -152,15 +152,20 @@ mod tests {
 
     /// Returns the request that a server on loopback received, and the error that its response caused.
     fn exchange(head: &str, body: &str) -> (String, String) {
-        let (folder, listener) = (tempfile::tempdir().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
+        let folder = tempfile::tempdir().unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let token_file = folder.path().join("token");
         flotilla_pki::write_private(&token_file, b"hvs.secret\n").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
-        let (key, mount, namespace) = ("k".to_owned(), "transit".to_owned(), Some("bank/cards".to_owned()));
+        let key = "k".to_owned();
+        let mount = "transit".to_owned();
+        let namespace = Some("bank/cards".to_owned());
         let settings = VaultTransit { url, key, token_file, ca_file: None, mount, namespace };
         let response = format!("HTTP/1.1 {head}\r\ncontent-length: {}\r\n\r\n{body}", body.len());
         let server = std::thread::spawn(move || {
-            let (mut stream, mut request, mut byte) = (listener.accept().unwrap().0, String::new(), [0]);
+            let mut stream = listener.accept().unwrap().0;
+            let mut request = String::new();
+            let mut byte = [0];
             while !request.ends_with('}') {
                 stream.read_exact(&mut byte).unwrap();
                 request.push(byte[0].into());

@@ -49,7 +49,8 @@ fn admitted(settings: &Settings<'_>, user: &User, doubts: &mut Vec<String>) -> N
     let has_group = |patterns: &[&str]| {
         patterns.iter().any(|pattern| user.groups.iter().any(|group| wildcards::matches(pattern, group)))
     };
-    let (allowed_groups, allowed_users) = (settings.list("allowgroups"), settings.list("allowusers"));
+    let allowed_groups = settings.list("allowgroups");
+    let allowed_users = settings.list("allowusers");
     let root_login = settings.word("permitrootlogin").map(str::to_ascii_lowercase);
     let is_refused = has_group(&settings.list("denygroups"))
         || (!allowed_groups.is_empty() && !has_group(&allowed_groups))

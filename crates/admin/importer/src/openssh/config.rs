@@ -48,13 +48,15 @@ pub(super) struct Config {
 
 /// Splits arguments as sshd does. `None` if a closing quote is missing.
 fn split_words(text: &str) -> Option<Vec<String>> {
-    let (mut words, mut characters) = (Vec::new(), text.chars().peekable());
+    let mut words = Vec::new();
+    let mut characters = text.chars().peekable();
     loop {
         while characters.next_if(char::is_ascii_whitespace).is_some() {}
         if matches!(characters.peek(), None | Some('#')) {
             return Some(words);
         }
-        let (mut word, mut quote) = (String::new(), None);
+        let mut word = String::new();
+        let mut quote = None;
         while let Some(character) = characters.next_if(|next| quote.is_some() || !next.is_ascii_whitespace()) {
             let can_be_escaped = |next: &char| matches!(next, '"' | '\'' | '\\') || (quote.is_none() && *next == ' ');
             match character {
@@ -78,7 +80,8 @@ pub(super) fn has_host_bits(pattern: &str) -> bool {
 
 /// The addresses that a list such as `10.0.0.0/8,!10.1.*` matches. `None` if it has a host name or an unusual pattern.
 pub(super) fn addresses(list: &str) -> Option<Networks> {
-    let (mut wanted, mut negated) = (Networks::default(), Networks::default());
+    let mut wanted = Networks::default();
+    let mut negated = Networks::default();
     for pattern in list.split(',') {
         match pattern.strip_prefix('!') {
             Some(pattern) => negated = negated.union(&Networks::parse(pattern)?),
@@ -90,7 +93,8 @@ pub(super) fn addresses(list: &str) -> Option<Networks> {
 
 /// `None` if a criterion lacks its argument.
 fn criteria(words: &[String], place: &str) -> Option<Vec<Criterion>> {
-    let (mut found, mut words) = (Vec::new(), words.iter());
+    let mut found = Vec::new();
+    let mut words = words.iter();
     while let Some(word) = words.next() {
         let (name, list) = match word.split_once('=') {
             Some(pair) => pair,

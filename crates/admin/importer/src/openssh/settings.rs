@@ -107,7 +107,8 @@ impl<'a> Regions<'a> {
             return self.doubts.push(format!("Match Address makes more than {REGIONS_MAX} cases for this user"));
         }
         for (networks, mut settings) in std::mem::take(&mut self.all) {
-            let (inside, outside) = (networks.intersection(&addresses), networks.without(&addresses));
+            let inside = networks.intersection(&addresses);
+            let outside = networks.without(&addresses);
             if !outside.is_empty() {
                 self.all.push((outside, settings.clone()));
             }

@@ -42,7 +42,8 @@ impl User {
 
     /// Replaces the tokens of `sshd_config`, or those of `sftp-server`, which has `d` for the home folder.
     pub(super) fn expand(&self, text: &str, home_token: char) -> Result<String, Obstacle> {
-        let (mut expanded, mut characters) = (String::new(), text.chars());
+        let mut expanded = String::new();
+        let mut characters = text.chars();
         while let Some(character) = characters.next() {
             if character != '%' {
                 expanded.push(character);
@@ -86,7 +87,9 @@ fn read_shadow(files: &dyn HostFiles) -> Result<BTreeMap<String, Shadow>, HostEr
     let mut lines = BTreeMap::new();
     for_each_line(files, "/etc/shadow", |fields| {
         let [name, hash, changed, _, valid, _, _, expiry, ..] = *fields else { return None };
-        let (changed_day, valid_days, expiry_day) = (days(changed)?, days(valid)?, days(expiry)?);
+        let changed_day = days(changed)?;
+        let valid_days = days(valid)?;
+        let expiry_day = days(expiry)?;
         lines.entry(name.to_owned()).or_insert(Shadow { hash: hash.to_owned(), changed_day, valid_days, expiry_day });
         Some(())
     })?;
@@ -104,7 +107,8 @@ pub(super) fn read(files: &dyn HostFiles) -> Result<Vec<User>, HostError> {
         members.split(',').for_each(|member| by_member.entry(member.trim().to_owned()).or_default().push(id));
         Some(())
     })?;
-    let (mut users, mut seen) = (Vec::new(), BTreeSet::new());
+    let mut users = Vec::new();
+    let mut seen = BTreeSet::new();
     for_each_line(files, "/etc/passwd", |fields| {
         let [name, hash, id, group_id, _, home, shell] = *fields else { return None };
         let mut group_ids: Vec<u32> = vec![group_id.parse().ok()?];

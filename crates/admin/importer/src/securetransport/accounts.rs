@@ -105,10 +105,12 @@ fn translate_units<'a>(answers: &'a Answers, draft: &mut Draft<'_>) -> BTreeMap<
 
 pub(super) fn translate<'a>(answers: &'a Answers, draft: &mut Draft<'_>) -> Accounts<'a> {
     let groups = translate_units(answers, draft);
-    let (mut known, mut others): (Vec<&Value>, Vec<&Value>) = (Vec::new(), Vec::new());
+    let mut known: Vec<&Value> = Vec::new();
+    let mut others: Vec<&Value> = Vec::new();
     let mut accounts = Accounts::default();
     for account in answers.all(Resource::Accounts) {
-        let (name, login) = (text_of(account, "name"), login_of(account));
+        let name = text_of(account, "name");
+        let login = login_of(account);
         match text_of(account, "type") {
             "user" | "service" if login.is_empty() || accounts.by_login.contains_key(login) => others.push(account),
             "user" | "service" => {

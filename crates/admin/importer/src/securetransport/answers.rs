@@ -112,7 +112,8 @@ impl Answers {
     ///
     /// A short page does not end a list, because a server may have a lower limit than the request.
     pub fn add_page(&mut self, resource: Resource, body: &[u8]) -> Result<Option<usize>, AnswerError> {
-        let (name, key) = (resource.path(), resource.key());
+        let name = resource.path();
+        let key = resource.key();
         self.count(body.len())?;
         let page: Page = serde_json::from_slice(body).map_err(|error| AnswerError::Malformed {
             list: name,

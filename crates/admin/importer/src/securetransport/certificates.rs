@@ -61,7 +61,8 @@ pub(super) fn add_key(partner: &mut Partner, answers: &Answers, certificate: &Va
 pub(super) fn report_others(answers: &Answers, accounts: &Accounts<'_>, report: &mut Report) {
     let mut trusted = 0;
     for certificate in answers.all(Resource::Certificates) {
-        let (usage, account) = (text_of(certificate, "usage"), text_of(certificate, "account"));
+        let usage = text_of(certificate, "usage");
+        let account = text_of(certificate, "account");
         let advice = match (usage, text_of(certificate, "type")) {
             ("login", _) if accounts.new_name(account).is_some() => continue,
             ("trusted", _) => {

@@ -48,7 +48,9 @@ fn skip_class(characters: &mut Peekable<Chars<'_>>) -> Option<()> {
 
 /// The fixed characters of a regular expression, with `None` for each variable part. Fails outside the syntax that Java and Flotilla share.
 pub(super) fn fixed_characters(regex: &str) -> Option<Vec<Option<char>>> {
-    let (mut parts, mut depth, mut is_open) = (Vec::new(), 0_usize, false);
+    let mut parts = Vec::new();
+    let mut depth = 0_usize;
+    let mut is_open = false;
     let mut characters = regex.chars().peekable();
     while let Some(character) = characters.next() {
         let part = match character {
@@ -106,7 +108,8 @@ impl NameFilter {
         if glob.contains(['{', '}', '\\', '/', ',', '^']) {
             return undecided(format!("the pattern {} is outside the translated subset", abridged(glob)));
         }
-        let (mut regex, mut is_in_class) = (String::new(), false);
+        let mut regex = String::new();
+        let mut is_in_class = false;
         for character in glob.chars() {
             match character {
                 '[' | ']' => {

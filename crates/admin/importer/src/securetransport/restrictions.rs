@@ -37,7 +37,8 @@ pub(super) fn unit_with_parents<'a>(answers: &'a Answers, name: &'a str) -> BTre
 
 /// The account's own policy comes first, then that of its unit, then the default one.
 fn policy_of<'a>(answers: &'a Answers, account: &'a Value) -> Result<Option<&'a str>, Obstacle> {
-    let (own, unit_name) = (text_of(account, "loginRestrictionPolicy"), text_of(account, "businessUnit"));
+    let own = text_of(account, "loginRestrictionPolicy");
+    let unit_name = text_of(account, "businessUnit");
     if !own.is_empty() {
         return Ok(Some(own));
     }
@@ -57,7 +58,8 @@ fn policy_of<'a>(answers: &'a Answers, account: &'a Value) -> Result<Option<&'a 
 }
 
 fn allowed_by(policy: &Value) -> Result<Networks, Obstacle> {
-    let (mut allowed, mut denied) = (Networks::default(), Networks::default());
+    let mut allowed = Networks::default();
+    let mut denied = Networks::default();
     let mut settings = Fields::of(policy);
     let rules = settings.list("rules");
     settings.ignore("name type isDefault businessUnits");
@@ -74,7 +76,8 @@ fn allowed_by(policy: &Value) -> Result<Networks, Obstacle> {
         if !fields.flag("isEnabled") {
             continue;
         }
-        let (kind, address) = (fields.text("type"), fields.text("clientAddress"));
+        let kind = fields.text("type");
+        let address = fields.text("clientAddress");
         fields.finish().map_err(|obstacle| obstacle.within(&name))?;
         match (kind, Networks::parse(address.trim())) {
             ("ALLOW", Some(networks)) => allowed = allowed.union(&networks),

@@ -66,7 +66,8 @@ fn host_key(fingerprint: &str) -> Option<String> {
 }
 
 fn address(scheme: &str, fields: &mut Fields<'_>, is_absolute: bool) -> Result<String, Obstacle> {
-    let (host, port) = (fields.text("host").trim(), fields.number("port"));
+    let host = fields.text("host").trim();
+    let port = fields.number("port");
     let is_plain = !host.is_empty() && host.chars().all(|one| one.is_ascii_alphanumeric() || ".-_:".contains(one));
     let Some(port) = port.filter(|_| is_plain && !fields.flag("useUri")) else {
         return undecided("it has no fixed host and port");
@@ -77,7 +78,8 @@ fn address(scheme: &str, fields: &mut Fields<'_>, is_absolute: bool) -> Result<S
 
 /// The settings for trust in the server. Their doubts do not keep the site out of the file.
 fn trust(scheme: &str, fields: &mut Fields<'_>, finding: &mut Finding) -> Option<Vec<String>> {
-    let (is_verified, fingerprint) = (fields.flag("verifyFinger"), fields.text("fingerPrint"));
+    let is_verified = fields.flag("verifyFinger");
+    let fingerprint = fields.text("fingerPrint");
     let key = host_key(fingerprint).filter(|_| is_verified);
     if scheme == "sftp" && key.is_none() {
         finding.ask("it has no verified SHA-256 host key: confirm one with the partner, and set host_keys");
@@ -171,7 +173,8 @@ pub(super) fn translate<'a>(answers: &'a Answers, accounts: &Accounts<'_>, draft
     }
     let mut sites = BTreeMap::new();
     for object in answers.all(Resource::Sites) {
-        let (account, old_name) = (text_of(object, "account"), text_of(object, "name"));
+        let account = text_of(object, "account");
+        let old_name = text_of(object, "name");
         let mut finding = Finding::about(format!("site {old_name} of {account}"));
         let site = match accounts.new_name(account) {
             Some(owner) => write(object, names.derive(&format!("{owner} {old_name}")), &mut finding, draft),
@@ -231,7 +234,8 @@ impl Site<'_> {
     pub(super) fn send(&self, scope: &Scope<'_>, folder: &str, name: &str) -> Result<Table, Obstacle> {
         let mut fields = self.fields(OF_SENDING);
         let own_scope = Scope { current: Some("stenv.target"), ..*scope };
-        let (own_folder, own_name) = (fields.text("uploadFolder"), fields.text("postTransmissionActions.doAsOut"));
+        let own_folder = fields.text("uploadFolder");
+        let own_name = fields.text("postTransmissionActions.doAsOut");
         let folder = match fields.flag("uploadFolderOverridable") && !folder.is_empty() {
             true => scope.template(folder)?,
             false => own_scope.template(own_folder)?,
@@ -255,7 +259,8 @@ impl Site<'_> {
             }
             (text, _) => scope.template(text),
         };
-        let (folder, pattern) = (read("downloadFolder")?, read("downloadPattern")?);
+        let folder = read("downloadFolder")?;
+        let pattern = read("downloadPattern")?;
         if pattern.is_empty() || pattern.contains(['[', ',']) {
             return undecided("downloadPattern is empty, or has more than * and ?");
         }

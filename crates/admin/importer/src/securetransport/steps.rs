@@ -139,7 +139,8 @@ impl<'a> Translator<'a, '_> {
             other => return impossible(format!("Flotilla writes no archives of the type {other:?}")),
         };
         fields.ignore("compressionLevel");
-        let (is_single, single_name) = (fields.flag("singleArchiveEnabled"), fields.text("singleArchiveName"));
+        let is_single = fields.flag("singleArchiveEnabled");
+        let single_name = fields.text("singleArchiveName");
         if self.is_unpacked && format == "zip" && !is_single {
             return undecided("it makes an archive of each unpacked file, and `compress` would make one of all");
         }
@@ -175,7 +176,8 @@ impl<'a> Translator<'a, '_> {
     }
 
     fn convert(&mut self, fields: &mut Fields<'_>, has_line_endings: bool) -> Result<Table, Obstacle> {
-        let (from, to) = (fields.text("inputCharset"), fields.text("outputCharset"));
+        let from = fields.text("inputCharset");
+        let to = fields.text("outputCharset");
         if from.is_empty() {
             return undecided("inputCharset is empty");
         }
@@ -224,7 +226,8 @@ impl<'a> Translator<'a, '_> {
             "" => self.scope.account,
             expression => self.account(expression)?,
         };
-        let (folder, name) = (fields.text("uploadFolder"), fields.text("routeFileAs"));
+        let folder = fields.text("uploadFolder");
+        let name = fields.text("routeFileAs");
         fields.expect("transferSiteExpressionType", &["LIST"]);
         let mut steps = Vec::new();
         for old_name in fields.text("transferSiteExpression").split(LIST_SEPARATOR).filter(|name| !name.is_empty()) {

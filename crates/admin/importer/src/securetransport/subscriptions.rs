@@ -64,7 +64,8 @@ impl<'a> Subscription<'a> {
         let mut sites = Vec::new();
         for configuration in list_of(self.object, "transferConfigurations") {
             let mut fields = Fields::of(configuration);
-            let (direction, site) = (fields.flag("outbound"), fields.text("site"));
+            let direction = fields.flag("outbound");
+            let site = fields.text("site");
             fields.ignore("tag transferProfile");
             fields.finish()?;
             sites.extend((direction == is_outbound && !site.is_empty()).then_some(site));
@@ -93,7 +94,8 @@ impl<'a> Subscription<'a> {
         finding: &mut Finding,
     ) -> Result<StepLists, Obstacle> {
         let simple = routes::simple_routes(answers, composites, finding)?;
-        let (mut all, mut is_whole) = (Vec::new(), simple.iter().all(Option::is_some));
+        let mut all = Vec::new();
+        let mut is_whole = simple.iter().all(Option::is_some);
         for route in simple.iter().flatten() {
             match route.translate(self.targets, self.scope, finding) {
                 Ok(translated) => all.extend(translated),
@@ -221,7 +223,8 @@ fn report_unused_routes(answers: &Answers, report: &mut Report) {
 }
 
 pub(super) fn translate(answers: &Answers, accounts: &Accounts<'_>, sites: &Sites<'_>, draft: &mut Draft<'_>) {
-    let (targets, options) = (Targets { accounts, sites }, draft.options);
+    let targets = Targets { accounts, sites };
+    let options = draft.options;
     let mut composites: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
     for route in answers.all(Resource::Routes) {
         for id in list_of(route, "subscriptions").iter().filter_map(Value::as_str) {

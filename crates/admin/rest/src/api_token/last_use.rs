@@ -68,7 +68,8 @@ mod tests {
 
     #[test]
     fn entries_of_removed_tokens_do_not_accumulate() {
-        let (state, uses) = (state(), LastUse::default());
+        let state = state();
+        let uses = LastUse::default();
         uses.note(Sha256([1; 32]), 5, state.administrators.api_tokens());
         for number in 2..50 {
             uses.note(Sha256([number; 32]), 6, state.administrators.api_tokens());

@@ -72,8 +72,10 @@ fn fault(
         parse_chain_pem(state.trust.certificates().get(&(node, alias.to_owned()))?.chain_pem.as_bytes()).ok()
     };
     // Check only for regressions from the current certificate, because the port may be behind a proxy that has its own certificate.
-    let (next, now) = (chain(alias)?, chain(former)?);
-    let (next, now) = (HttpsChain(&next), HttpsChain(&now));
+    let next = chain(alias)?;
+    let now = chain(former)?;
+    let next = HttpsChain(&next);
+    let now = HttpsChain(&now);
     if now.is_for_browsers() && !next.is_for_browsers() {
         let text = format!("has a certificate {alias} with an Ed25519 key or signature, which browsers do not support");
         return Some(Fault { text, remedy: KEY });

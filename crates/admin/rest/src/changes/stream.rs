@@ -54,13 +54,15 @@ impl ChangeSource {
     }
 
     fn compared(&mut self, admin: &Admin, view: &View) -> Option<String> {
-        let (marks, nodes) = (Marks::of(&view.state), standings(admin, view));
+        let marks = Marks::of(&view.state);
+        let nodes = standings(admin, view);
         let mut kinds = marks.since(&self.marks);
         let moved = nodes != self.nodes;
         if moved {
             kinds.insert(0, ChangeKind::Nodes);
         }
-        (self.marks, self.index) = (marks, view.index);
+        self.marks = marks;
+        self.index = view.index;
         self.nodes.clone_from(&nodes);
         if kinds.is_empty() {
             return None;

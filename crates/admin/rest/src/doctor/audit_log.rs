@@ -15,7 +15,8 @@ const WARNED_FOR_MS: u64 = 30 * DAY_S * 1000;
 
 pub(crate) fn audit_log(state: &State, node: NodeId) -> Vec<Finding> {
     let status = AuditStatus::of(state);
-    let (record, mut findings) = (&status.shortening, Vec::new());
+    let record = &status.shortening;
+    let mut findings = Vec::new();
     let mut warn = |detail: String, remedy: &str| findings.push(warning(node, CHECK, detail, Some(remedy)));
     let unsigned_s = unsigned_age_s(state, &status);
     if unsigned_s > state.parameters.audit_signing_interval_ms() / 1000 + SIGNATURE_GRACE_S {

@@ -21,7 +21,8 @@ pub(super) fn judge(node: NodeId, found: &Examination, findings: &mut Vec<Findin
 
 /// The state of the whole cluster. Encryption that is off is a choice, not a problem.
 pub(crate) fn encryption_progress(view: &EncryptionView, node: NodeId) -> Vec<Finding> {
-    let (left, retiring) = (view.left_to_convert, view.keys.iter().find(|key| key.state == DataKeyState::Retiring));
+    let left = view.left_to_convert;
+    let retiring = view.keys.iter().find(|key| key.state == DataKeyState::Retiring);
     let detail = match (view.keys.last(), retiring) {
         (None, _) => "off: files and event data are stored unencrypted until 'flotilla encryption enable'".to_owned(),
         _ if !left.is_empty() => {

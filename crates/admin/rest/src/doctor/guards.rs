@@ -8,7 +8,8 @@ use super::warning;
 const WARNING_PERCENT: u64 = 80;
 
 pub(crate) fn full_guards(state: &State, node: NodeId) -> Vec<Finding> {
-    let (usage, budget) = (state.guards.usage(), GuardBudget::of(&state.parameters));
+    let usage = state.guards.usage();
+    let budget = GuardBudget::of(&state.parameters);
     let all =
         ("the cluster".to_owned(), usage.files + usage.series, budget.cluster, parameter_names::MAX_GUARD_ENTRIES);
     let fullest = state.guards.entries_of_accounts().max_by_key(|(_, entries)| *entries).map(|(account, entries)| {

@@ -13,7 +13,8 @@ pub(crate) fn history_findings<'a>(statuses: impl Iterator<Item = &'a NodeStatus
     for (node, history) in statuses.filter_map(|status| Some((status.node, status.history.as_ref()?))) {
         let problems = history.problems(&format!("node {node}"));
         if problems.is_empty() && history.segments > 0 {
-            let (records, mib) = (history.records, history.bytes >> 20);
+            let records = history.records;
+            let mib = history.bytes >> 20;
             findings.push(fine(
                 node,
                 CHECK,

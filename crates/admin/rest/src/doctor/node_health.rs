@@ -90,7 +90,8 @@ fn certificate(one: &NodeExamination, found: &Examination) -> Finding {
 
 /// Checks the certificate of the admin or partner port. If the cluster port uses it too, its expiry is reported elsewhere.
 fn port_certificate(one: &NodeExamination, found: &Examination, port: &PortFacts) -> Option<Finding> {
-    let (name, shown) = (&port.port, &port.certificate.alias);
+    let name = &port.port;
+    let shown = &port.certificate.alias;
     if *shown != port.alias && port.alias != found.alias {
         let detail =
             format!("the port for {name} presents the certificate {shown:?}, but {:?} is configured", port.alias);
@@ -115,7 +116,8 @@ fn port_certificate(one: &NodeExamination, found: &Examination, port: &PortFacts
 
 fn expiring(one: &NodeExamination, what: &str, certificate: &CertificateFacts) -> Option<Finding> {
     let left_ms = certificate.not_after_ms.saturating_sub(one.asked_ms);
-    let (subject, until) = (&certificate.subject, from_ms(certificate.not_after_ms));
+    let subject = &certificate.subject;
+    let until = from_ms(certificate.not_after_ms);
     let remedy = Some(match what {
         "CA" => "flotilla ca renew",
         "certificate" => "flotilla cert renew",

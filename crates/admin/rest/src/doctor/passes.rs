@@ -9,7 +9,8 @@ const CHECK: &str = "background";
 
 pub(super) fn judge(node: NodeId, passes: &[PassStatus]) -> Vec<Finding> {
     let finding = |pass: &PassStatus| {
-        let (name, backlog) = (&pass.name, pass.backlog);
+        let name = &pass.name;
+        let backlog = pass.backlog;
         let failure = pass
             .obstacle
             .as_ref()

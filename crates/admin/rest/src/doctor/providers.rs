@@ -16,7 +16,8 @@ const WARN_BEFORE_MS: u64 = 30 * 86_400_000;
 pub(crate) fn provider_findings(state: &State, sign_ons: &SignOns, node: NodeId, now_ms: u64) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (name, settings) in state.integrations.of_kind(KIND).filter_map(|(name, row)| Some((name, settings_of(row)?))) {
-        let (provider, before) = (Provisioner::new(name, &settings), findings.len());
+        let provider = Provisioner::new(name, &settings);
+        let before = findings.len();
         let mut warn = |what: &str, people: Vec<String>, remedy| {
             if !people.is_empty() {
                 findings.push(warning(node, CHECK, format!("{name}: {}", listing(what, &people)), Some(remedy)));

@@ -7,7 +7,8 @@ use super::{fine, warning};
 
 pub(crate) fn reserves(status: &ReserveStatus, node: NodeId) -> Vec<Finding> {
     let of_reserve = |reserve: &ReserveView| {
-        let (id, seconds) = (reserve.node, reserve.possible_loss_ms.div_ceil(1000));
+        let id = reserve.node;
+        let seconds = reserve.possible_loss_ms.div_ceil(1000);
         let loss = format!("possible loss {seconds} s, missing files {}", reserve.missing_files);
         match reserve.problem() {
             None => fine(node, "reserve", format!("the reserve, node {id}, follows: {loss}")),

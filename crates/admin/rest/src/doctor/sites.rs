@@ -31,7 +31,8 @@ pub(crate) fn unreachable_partners(
     nodes: &mut [NodeExamination],
     known: &[IntegrationProblem],
 ) -> Vec<Finding> {
-    let (partners, mut down) = (partners_by_address(state), BTreeMap::new());
+    let partners = partners_by_address(state);
+    let mut down = BTreeMap::new();
     let address = |target: &TargetFacts| (target.host.clone(), target.port);
     let is_down = |target: &mut TargetFacts| {
         target.kind == TargetKind::Integration && target.connected.is_err() && partners.contains_key(&address(target))

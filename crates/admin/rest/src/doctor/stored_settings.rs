@@ -43,7 +43,8 @@ impl Findings {
 
 /// Reads the whole configuration, so call it on a blocking thread.
 pub(crate) fn stored_settings(state: &State, node: NodeId) -> Vec<Finding> {
-    let (mut findings, checker) = (Findings { node, listed: Vec::new(), others: 0 }, Checker::of_stored(state));
+    let mut findings = Findings { node, listed: Vec::new(), others: 0 };
+    let checker = Checker::of_stored(state);
     for (name, users) in configuration::missing_accounts(state) {
         findings.add("references", format!("the account {name} was removed, but {users}"), "change or remove these");
     }

@@ -9,7 +9,8 @@ use super::{failed, fine, warning};
 use flotilla_api::nodes::{TargetFacts, TargetKind};
 
 pub(super) fn judge(node: NodeId, targets: &[TargetFacts], findings: &mut Vec<Finding>) {
-    let (mut names, mut ports) = (0, 0);
+    let mut names = 0;
+    let mut ports = 0;
     let before = findings.len();
     // All ports of a stopped node are closed, so one finding is enough.
     let is_away = |target: &&TargetFacts| target.kind == TargetKind::Cluster && target.connected.is_err();
@@ -81,7 +82,8 @@ fn back(node: NodeId, target: &TargetFacts) -> Option<Finding> {
 
 /// Treats `ft1` and `ft1.example.org` as the same host.
 fn same_host(left: &str, right: &str) -> bool {
-    let (left, right) = (left.trim_end_matches('.').to_lowercase(), right.trim_end_matches('.').to_lowercase());
+    let left = left.trim_end_matches('.').to_lowercase();
+    let right = right.trim_end_matches('.').to_lowercase();
     let short = |name: &str| name.split('.').next().unwrap_or_default().to_owned();
     left == right || ((!left.contains('.') || !right.contains('.')) && short(&left) == short(&right))
 }

@@ -14,7 +14,8 @@ const RENAME_EXPECTED_MS: u64 = 3_600_000;
 const TRIGGER_EXPECTED_MS: u64 = 86_400_000;
 
 pub(crate) fn undelivered_files(state: &State, node: NodeId, now_ms: u64) -> Vec<Finding> {
-    let (mut unrouted, mut unnamed) = (Vec::new(), Vec::new());
+    let mut unrouted = Vec::new();
+    let mut unnamed = Vec::new();
     for (row, kind) in transfers::waiting_files(state) {
         (if kind == UndeliveredKind::NoRoute { &mut unrouted } else { &mut unnamed }).push(row);
     }

@@ -14,7 +14,8 @@ pub(crate) fn zone_findings(view: &ZonesView, node: NodeId) -> Vec<Finding> {
     let survived =
         view.zones.iter().filter(|zone| zone.if_lost.survives == Prediction::Yes && !zone.running_nodes.is_empty());
     for zone in survived.filter(|_| view.spans_zones) {
-        let (place, uploads) = (zone.in_words(), zone.if_lost.uploads.in_words());
+        let place = zone.in_words();
+        let uploads = zone.if_lost.uploads.in_words();
         let effect = "a majority and all files remain, and the repair has room";
         findings.push(fine(node, CHECK, format!("if {place} is lost now: {effect}; uploads are {uploads}")));
     }

@@ -79,7 +79,8 @@ fn tell_unsigned(tree: &mut Value) {
 }
 
 fn describe(operations: Vec<Operation>) -> OpenApi {
-    let (mut paths, mut components) = (Paths::new(), Components::new());
+    let mut paths = Paths::new();
+    let mut components = Components::new();
     for operation in operations {
         let method = http_method(&operation.method);
         let path = operation.path.clone();

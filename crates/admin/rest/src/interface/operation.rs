@@ -66,7 +66,8 @@ impl Operation {
 
     /// Sets the operation id and the one-line summary.
     pub(crate) fn named(&mut self, id: &'static str, summary: &'static str) -> &mut Self {
-        (self.id, self.summary) = (id, summary);
+        self.id = id;
+        self.summary = summary;
         self
     }
 

@@ -49,12 +49,14 @@ impl Routes {
 
     /// Starts a chapter. Subsequent routes belong to it and are mounted under [`BASE_PATH`].
     pub(crate) fn chapter(&mut self, tag: Tag) {
-        (self.prefix, self.tag) = (BASE_PATH, tag);
+        self.prefix = BASE_PATH;
+        self.tag = tag;
     }
 
     /// Starts a chapter whose routes are mounted at the root path, where other programs expect them.
     pub(crate) fn chapter_at_top(&mut self, tag: Tag) {
-        (self.prefix, self.tag) = ("", tag);
+        self.prefix = "";
+        self.tag = tag;
     }
 
     pub(crate) fn get<F, A>(&mut self, path: &str, handler: F) -> &mut Operation

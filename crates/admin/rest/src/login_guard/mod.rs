@@ -94,14 +94,16 @@ impl LoginGuard {
     /// Notes that the console has asked for a one-time code. The login is recorded as refused unless a correct code follows soon.
     pub(crate) fn code_expected(&self, state: &State, name: &AccountName, remote: &str) {
         let attempt = attempt(Some(name.as_str()), remote, "no one-time code followed the password");
-        let (before, name) = (state.administrators.second_factor(name).cloned(), name.clone());
+        let before = state.administrators.second_factor(name).cloned();
+        let name = name.clone();
         self.refusals.record_unless_code_follows(attempt, move |state| {
             state.administrators.second_factor(&name) != before.as_ref()
         });
     }
 
     pub(crate) fn record_change(&self, name: &str, remote: &str, reason: &str, request: &str) {
-        let (kind, detail) = (RefusalKind::AdministratorChange, Some(request));
+        let kind = RefusalKind::AdministratorChange;
+        let detail = Some(request);
         self.refusals.record(RefusedAttempt { kind, detail, ..attempt(Some(name), remote, reason) });
     }
 
@@ -120,6 +122,7 @@ impl LoginGuard {
 }
 
 fn attempt<'a>(name: Option<&'a str>, remote: &str, reason: &'a str) -> RefusedAttempt<'a> {
-    let (kind, address) = (RefusalKind::AdministratorLogin, remote.parse().unwrap_or(Ipv4Addr::UNSPECIFIED.into()));
+    let kind = RefusalKind::AdministratorLogin;
+    let address = remote.parse().unwrap_or(Ipv4Addr::UNSPECIFIED.into());
     RefusedAttempt { kind, name, address, protocol: Protocol::Https, reason, detail: None }
 }

@@ -35,7 +35,8 @@ impl<'a> Remainder<'a> {
 
         let mut reasons = Vec::new();
         if !self.has_majority() {
-            let (left, needed) = (self.votes(), self.situation.majority_votes());
+            let left = self.votes();
+            let needed = self.situation.majority_votes();
             reasons.push(format!("no majority would remain (votes: {left} left, {needed} needed)"));
         } else if !self.has_nodes_for_copies() {
             reasons.push("too few nodes with free space would remain for the copies of an upload".to_owned());

@@ -109,7 +109,8 @@ fn low_on_room(situation: &Situation, zone: &ZoneView) -> Option<ZoneProblem> {
     let stores = situation.nodes.iter().filter(|node| node.stores_files() && zone.running_nodes.contains(&node.id));
     let most_bytes = stores.map(|node| node.free_bytes.unwrap_or(u64::MAX)).max()?;
     (most_bytes < situation.low_room_bytes).then(|| {
-        let (place, mib) = (zone.in_words(), most_bytes >> 20);
+        let place = zone.in_words();
+        let mib = most_bytes >> 20;
         let detail =
             format!("no node in {place} has room for more than {mib} MiB, so larger uploads may fail in every zone");
         warning(Kind::LowOnRoom, detail, "free up or enlarge its disks, or add a node there")
@@ -117,7 +118,8 @@ fn low_on_room(situation: &Situation, zone: &ZoneView) -> Option<ZoneProblem> {
 }
 
 fn loss(situation: &Situation, zone: &ZoneView) -> Option<ZoneProblem> {
-    let (place, reasons) = (zone.in_words(), zone.if_lost.reasons.join("; "));
+    let place = zone.in_words();
+    let reasons = zone.if_lost.reasons.join("; ");
     let is_down = zone.running_nodes.is_empty();
     match zone.if_lost.survives {
         Prediction::Yes => None,

@@ -20,7 +20,9 @@ pub fn reference_page() -> String {
     for code in Code::ALL {
         let statuses: Vec<&str> = code.statuses().iter().map(|status| status.as_str()).collect();
         let more = code.see().map(|see| format!(": [more](../{see})")).unwrap_or_default();
-        let (name, title, remedy) = (code.name(), code.title(), code.remedy());
+        let name = code.name();
+        let title = code.title();
+        let remedy = code.remedy();
         let _ = writeln!(page, "| `{name}` | {} | {title} | {remedy}{more} |", statuses.join(", "));
     }
     page

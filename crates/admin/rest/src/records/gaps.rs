@@ -18,7 +18,8 @@ const NAMED_MAX: usize = 5;
 impl RecordSearch<'_> {
     /// `last` is the id of the answer's last row, if further rows match. The gaps beyond it belong to the next page.
     pub(crate) fn gaps(&self, records: Records<'_>, coverage: &Coverage, last: Option<u64>) -> Vec<RecordGap> {
-        let (state, query) = (records.state, &self.query);
+        let state = records.state;
+        let query = &self.query;
         let time_of = |id: u64| match self.stream {
             Stream::Activity => Some(id / 1000),
             _ => records.history.transfer(state, TransferId(id)).0.map(|row| row.stored_ms),
@@ -71,7 +72,8 @@ impl RecordSearch<'_> {
         let erased_ms = state.history.erasures().values().map(|row| row.requested_ms).max();
         let erased_ms = erased_ms.filter(|at_ms| self.stream == Stream::Transfers && *at_ms > since_ms)?;
         let hint = Hint::All(vec![self.scope.hint(self.account), Hint::Kind(ActivityKind::Receive)]);
-        let (since_ms, until_ms) = (Some(since_ms), Some(until_ms.min(erased_ms + 1)));
+        let since_ms = Some(since_ms);
+        let until_ms = Some(until_ms.min(erased_ms + 1));
         let mut has_received = false;
         let coverage = history.activity(state, &Query { since_ms, until_ms, hint, ..Query::default() }, |_, row| {
             has_received = row.kind == ActivityKind::Receive
@@ -123,7 +125,8 @@ fn beginning(state: &State, stream: Stream, at_ms: u64) -> RecordGap {
 /// One gap for all periods of a cause.
 fn between(cause: RecordGapCause, periods: impl Iterator<Item = (u64, u64)>, reason: &str) -> Option<RecordGap> {
     let (since_ms, until_ms) = periods.reduce(|all, one| (all.0.min(one.0), all.1.max(one.1)))?;
-    let (since, until) = (from_ms(since_ms), from_ms(until_ms));
+    let since = from_ms(since_ms);
+    let until = from_ms(until_ms);
     let detail = format!("records between {since:.0} and {until:.0} {reason}");
     Some(RecordGap { cause, since: Some(since), until: Some(until), segment: None, detail })
 }

@@ -38,7 +38,8 @@ impl<T> PageRows<T> {
 
     pub(crate) fn page(self, records: Records<'_>, search: &RecordSearch<'_>, coverage: &Coverage) -> RecordPage<T> {
         let last = self.last.filter(|_| self.has_more);
-        let (next_cursor, gaps) = (last.or(coverage.resume_after), search.gaps(records, coverage, last));
+        let next_cursor = last.or(coverage.resume_after);
+        let gaps = search.gaps(records, coverage, last);
         RecordPage { items: self.items, next_cursor, gaps }
     }
 }
@@ -84,7 +85,8 @@ impl<T> CountedRows<T> {
         if self.is_sorted() || shown.contains(&self.total) {
             self.items.push(describe());
         }
-        (self.total, self.last) = (self.total + 1, Some((id, at_ms)));
+        self.total += 1;
+        self.last = Some((id, at_ms));
         ControlFlow::Continue(())
     }
 

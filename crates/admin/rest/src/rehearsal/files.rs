@@ -38,7 +38,8 @@ pub(super) fn of_action(sides: [&State; 2], row: &Activity) -> Option<Option<Dif
 
 /// The route that the file would take, or why it would not be stored.
 fn fate<'a>(state: &'a State, row: &'a Transfer) -> Result<Option<(&'a str, &'a Route)>, FailureText> {
-    let (account, path) = (&row.account, row.sent_as());
+    let account = &row.account;
+    let path = row.sent_as();
     match state.partners.accounts().get(account) {
         None => return Err("the account is removed".into()),
         Some(found) if !found.enabled => return Err("the account is disabled".into()),

@@ -72,7 +72,8 @@ impl<'a> LoginRules<'a> {
 
     /// The type of the host key that the client would get, or why the login would fail.
     fn admit(&self, row: &Activity, client: Client, proof: Proof<'_>) -> Result<Option<&'static str>, FailureText> {
-        let (state, name) = (self.state, row.login().unwrap_or(&row.account));
+        let state = self.state;
+        let name = row.login().unwrap_or(&row.account);
         let login =
             state.login(name).filter(|login| login.account.name == row.account).ok_or("the login is removed")?;
         if let Some(sent) = row.client().and_then(|program| program.sent_name.as_ref())
@@ -110,8 +111,8 @@ pub(super) fn lacks_algorithms(row: &Activity) -> bool {
 
 /// A login that would already fail today is not the change's doing.
 pub(super) fn difference([before, after]: &[LoginRules<'_>; 2], row: &Activity) -> Option<Difference> {
-    let (client, name) =
-        (Client { address: row.remote.parse().ok()?, protocol: row.protocol }, row.login().unwrap_or(&row.account));
+    let client = Client { address: row.remote.parse().ok()?, protocol: row.protocol };
+    let name = row.login().unwrap_or(&row.account);
     let proof = match &row.target {
         Some(key) if before.state.partners.ssh_keys().contains(&(name.clone(), key.clone())) => Proof::Key(key),
         None if row.protocol != Protocol::As2 => Proof::Password(&before.state.login(name)?.row.password),

@@ -81,7 +81,8 @@ impl Findings {
     fn into_report(self, report: &mut RehearsalReport) {
         report.omitted = self.0.len().saturating_sub(FINDINGS_MAX) as u64;
         for ((kind, account, login, effect), (count, last_ms, example)) in self.0.into_iter().take(FINDINGS_MAX) {
-            let (account, login) = (account.to_string(), login.map(|login| login.to_string()));
+            let account = account.to_string();
+            let login = login.map(|login| login.to_string());
             report.findings.push(RehearsalFinding {
                 kind,
                 account,
@@ -97,7 +98,8 @@ impl Findings {
 
 /// Blocks. Newer records come first, so a rehearsal that runs out of time lacks only the oldest.
 pub fn rehearse(records: Records<'_>, after: &State, since_ms: u64, patience: Duration) -> RehearsalReport {
-    let (before, started) = (records.state, Instant::now());
+    let before = records.state;
+    let started = Instant::now();
     let sides = [before, after];
     let rules = sides.map(LoginRules::of);
     let accounts = reach::changed_accounts(sides, rules[0].differs_from(&rules[1]));
@@ -115,7 +117,8 @@ pub fn rehearse(records: Records<'_>, after: &State, since_ms: u64, patience: Du
         _ => Hint::Any,
     };
     let query = Query { since_ms: Some(since_ms), hint, ..Query::default() };
-    let (mut findings, mut without_algorithms) = (Findings::default(), 0_u64);
+    let mut findings = Findings::default();
+    let mut without_algorithms = 0_u64;
     // The records of a removed account with the same name are not this partner's.
     let is_meant = |name: &AccountName, at_ms: u64| {
         accounts.contains(name) && before.partners.accounts().get(name).is_some_and(|row| row.has_published(at_ms))
@@ -168,7 +171,9 @@ fn replay(
     deadline: Instant,
     mut search: impl FnMut(&Query, &mut Option<u64>) -> Coverage,
 ) -> Vec<RecordGap> {
-    let (mut part, mut whole, mut reached_ms) = (query.clone(), Coverage::default(), None);
+    let mut part = query.clone();
+    let mut whole = Coverage::default();
+    let mut reached_ms = None;
     let is_cut = loop {
         let Coverage { begins_ms, gaps, losses, resume_after } = search(&part, &mut reached_ms);
         whole.begins_ms = whole.begins_ms.or(begins_ms);

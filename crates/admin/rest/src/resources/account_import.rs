@@ -46,7 +46,8 @@ async fn import(
     body: LargeBody<AccountImport>,
 ) -> Result<web::Json<Page<ImportedAccount>>, ApiError> {
     let (AccountImport { accounts, dry_run, allow_undo }, turn) = body.read_in_turn().await?;
-    let (state, author) = (admin.fresh_view().await?.state, caller.name.clone());
+    let state = admin.fresh_view().await?.state;
+    let author = caller.name.clone();
     let planned = web::block(move || {
         let _turn = turn;
         plan(&state, &accounts, &author, &allow_undo)
@@ -78,9 +79,13 @@ async fn create(
 }
 
 fn plan(state: &State, given: &[AccountToImport], author: &str, allow_undo: &[String]) -> Result<Plan, ApiError> {
-    let (rules, now_ms) = (new_password::rules(state), now_ms());
-    let (mut names, mut refusals) = (BTreeSet::new(), Vec::new());
-    let (mut indexes, mut accounts, mut rows) = (Vec::new(), Vec::new(), Vec::new());
+    let rules = new_password::rules(state);
+    let now_ms = now_ms();
+    let mut names = BTreeSet::new();
+    let mut refusals = Vec::new();
+    let mut indexes = Vec::new();
+    let mut accounts = Vec::new();
+    let mut rows = Vec::new();
     for (index, one) in given.iter().enumerate() {
         if !names.insert(one.name.to_ascii_lowercase()) {
             refusals.push((index, ApiError::invalid("name", "the name appears twice")));
@@ -173,8 +178,8 @@ fn existing(
 }
 
 fn describe(state: &State, row: &Account, result: ImportResult) -> ImportedAccount {
-    let (in_force, ssh_keys) =
-        (AccessView::of_account(state, &row.name), state.partners.ssh_keys_of(&row.name).count() as u64);
+    let in_force = AccessView::of_account(state, &row.name);
+    let ssh_keys = state.partners.ssh_keys_of(&row.name).count() as u64;
     let allows_sftp = in_force.protocols.is_empty() || in_force.protocols.contains(&Protocol::Sftp);
     let obstacles = [(ssh_keys == 0, "has no key"), (!allows_sftp, "may not use SFTP")];
     let obstacles = obstacles.into_iter().filter(|(applies, _)| *applies && in_force.is_keys_only);

@@ -50,7 +50,8 @@ fn display_name(account: &Account) -> Option<&str> {
 
 /// Returns a page of the matching partners, and their number.
 pub fn search(admin: &Admin, ReadOf(scope): &ReadOf, filter: &PartnerFilter, part: &Part) -> Found<PartnerRow> {
-    let (state, wanted) = (admin.view().state, filter.text.trim().to_lowercase());
+    let state = admin.view().state;
+    let wanted = filter.text.trim().to_lowercase();
     let has_text = |row: &Account| {
         let contact = row
             .settings
@@ -97,9 +98,11 @@ pub async fn change_members(
     names: Vec<String>,
     join: bool,
 ) -> Result<(), ApiError> {
-    let (group, state): (GroupName, _) = (name_at("group", group)?, admin.fresh_view().await?.state);
+    let group: GroupName = name_at("group", group)?;
+    let state = admin.fresh_view().await?.state;
     let planning = web::block(move || {
-        let (mut commands, mut planned) = (Vec::new(), State::clone(&state));
+        let mut commands = Vec::new();
+        let mut planned = State::clone(&state);
         for name in &names {
             let row = accounts::find(&planned, &name_at("accounts", name)?)?;
             let mut groups = planned.settings_of(&row.name).groups().to_vec();

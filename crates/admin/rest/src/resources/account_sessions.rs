@@ -28,7 +28,8 @@ pub async fn list(
 ) -> Result<web::Json<Page<PartnerSessionView>>, ApiError> {
     let name = name_in_path(&name)?;
     scope.require(&name)?;
-    let (state, now_ms) = (admin.view().state, now_ms());
+    let state = admin.view().state;
+    let now_ms = now_ms();
     accounts::find(&state, &name)?;
     let rows = state.partners.sessions().iter().rev();
     let own = rows.filter(|(_, row)| *state.partners.account_of(&row.account) == name && row.expires_ms > now_ms);

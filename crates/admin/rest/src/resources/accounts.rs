@@ -69,7 +69,8 @@ pub async fn show(
     ReadOf(scope): ReadOf,
     name: web::Path<String>,
 ) -> Result<Tagged<AccountView>, ApiError> {
-    let (name, state) = (name_in_path(&name)?, admin.view().state);
+    let name = name_in_path(&name)?;
+    let state = admin.view().state;
     scope.require(&name)?;
     let document = scope.shown(&state, describe(find(&state, &name)?, &state));
     Ok(Tagged { version: document.version, document })
@@ -139,10 +140,9 @@ async fn patch(
     let name = name_in_path(&name)?;
     scope.require(&name)?;
     let is_of_unit = require(&scope, &name, &change)?;
-    let (password_hash, settings) = (
-        hash(&admin, &caller, &name, &change, |state| state.partners.accounts().contains(&name)).await?,
-        change.stored_settings()?,
-    );
+    let password_hash =
+        hash(&admin, &caller, &name, &change, |state| state.partners.accounts().contains(&name)).await?;
+    let settings = change.stored_settings()?;
     let reset = password_hash.is_some().then(|| LoginName::Partner(name.clone()));
     let make = |state: &State| {
         let Account { version, settings: former, .. } = find(state, &name)?;
@@ -151,8 +151,10 @@ async fn patch(
         }
         settings_check::first(flotilla_routes::Checker::of(state).account(&settings, former))?;
         let version = *version;
-        let (name, change) = (name.clone(), change.clone());
-        let (hash, settings) = (password_hash.clone(), settings.clone());
+        let name = name.clone();
+        let change = change.clone();
+        let hash = password_hash.clone();
+        let settings = settings.clone();
         let command: MakeCommand = Box::new(move |version| command(name, change, hash, settings, Some(version)));
         Ok((version, command))
     };
@@ -219,7 +221,8 @@ pub(super) async fn hash(
             Ok(Some(hash))
         }
         (None, Some(hash)) => {
-            let (recent, state) = (recent_hashes(admin, recent).await?, admin.view().state);
+            let recent = recent_hashes(admin, recent).await?;
+            let state = admin.view().state;
             check_hash_unused(&recent, state.partners.login_row(name).and_then(|row| row.password.hash()), hash)?;
             Ok(Some(hash.clone()))
         }
@@ -265,7 +268,8 @@ pub async fn remove(
     IfMatch(expected_version): IfMatch,
 ) -> Result<web::Json<Done>, ApiError> {
     let name = name_in_path(&name)?;
-    let (row, command) = (VersionedRow::Account(name.clone()), Command::Partners(RemoveAccount { name }));
+    let row = VersionedRow::Account(name.clone());
+    let command = Command::Partners(RemoveAccount { name });
     settings_check::check_removal(&admin, &command).await?;
     let command = if_version(row, expected_version, command);
     Ok(done(&admin.change(&caller, command).await?))
@@ -276,7 +280,8 @@ pub(super) fn find<'a>(state: &'a State, name: &AccountName) -> Result<&'a Accou
 }
 
 pub(super) fn describe(account: &Account, state: &State) -> AccountView {
-    let (usage, settings) = (state.files.usage(&account.name), state.settings_of(&account.name).without_groups());
+    let usage = state.files.usage(&account.name);
+    let settings = state.settings_of(&account.name).without_groups();
     let expiry = administrators::account_password_expiry(state, account);
     AccountView {
         name: account.name.to_string(),

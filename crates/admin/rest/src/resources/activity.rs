@@ -50,7 +50,8 @@ pub async fn search_part(
     query: ActivityQuery,
     is_oldest_first: bool,
 ) -> Result<RecordPage<ActivityView>, ApiError> {
-    let (limit, wanted) = (page_size(query.limit)?, ActivityFilter::new(query, scope)?);
+    let limit = page_size(query.limit)?;
+    let wanted = ActivityFilter::new(query, scope)?;
     let order = if is_oldest_first { Order::OldestFirst } else { Order::NewestFirst };
     let mut part = admin.read_records(admin.view().state, move |records| wanted.page(records, order, limit)).await?;
     part.gaps.extend(admin.gap_of_newest());
@@ -90,7 +91,8 @@ async fn export(
     query: web::Query<ActivityQuery>,
 ) -> Result<HttpResponse, ApiError> {
     let limit = checked_limit(query.limit.unwrap_or(TABLE_ROWS_MAX), TABLE_ROWS_MAX)?;
-    let (state, wanted) = (admin.fresh_view().await?.state, ActivityFilter::new(query.into_inner(), scope)?);
+    let state = admin.fresh_view().await?.state;
+    let wanted = ActivityFilter::new(query.into_inner(), scope)?;
     let (table, gaps) = admin.read_records(state, move |records| table(records, wanted, limit)).await??;
     let mut response = listing::csv_answer(table);
     if !gaps.is_empty() {
@@ -106,7 +108,9 @@ fn table(
     mut wanted: ActivityFilter,
     limit: usize,
 ) -> Result<(Vec<u8>, Vec<RecordGap>), ApiError> {
-    let (mut rows, mut gaps, mut stop) = (Vec::new(), Vec::new(), None);
+    let mut rows = Vec::new();
+    let mut gaps = Vec::new();
+    let mut stop = None;
     for _ in 0..EXPORT_SEARCHES_MAX {
         let part = wanted.page(records, Order::OldestFirst, limit - rows.len());
         rows.extend(part.items);
@@ -147,7 +151,8 @@ impl ActivityFilter {
     }
 
     fn search(&self, order: Order) -> RecordSearch<'_> {
-        let (query, account) = (&self.query, self.query.account.as_deref());
+        let query = &self.query;
+        let account = self.query.account.as_deref();
         let hint = Hint::All(vec![
             self.scope.hint(account),
             self.kind.map_or(Hint::Any, Hint::Kind),
@@ -156,7 +161,8 @@ impl ActivityFilter {
             hint_of(query.remote.as_deref(), Hint::Remote),
             hint_of(Some(&self.contains), Hint::Name),
         ]);
-        let (since_ms, until_ms) = (query.since.map(to_ms), query.until.map(to_ms));
+        let since_ms = query.since.map(to_ms);
+        let until_ms = query.until.map(to_ms);
         let query = Query { order, after: query.cursor, since_ms, until_ms, hint, owner: None };
         RecordSearch { stream: Stream::Activity, query, scope: &self.scope, account }
     }
@@ -173,7 +179,8 @@ impl ActivityFilter {
     }
 
     fn page(&self, records: Records<'_>, order: Order, limit: usize) -> RecordPage<ActivityView> {
-        let (search, mut rows) = (self.search(order), PageRows::new(limit));
+        let search = self.search(order);
+        let mut rows = PageRows::new(limit);
         let coverage =
             self.find(records, &search, |id, row| rows.add(id, || self.scope.shown(records.state, describe(id, row))));
         rows.page(records, &search, &coverage)

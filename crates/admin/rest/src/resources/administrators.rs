@@ -61,7 +61,8 @@ pub(super) fn add(routes: &mut Routes) {
 }
 
 pub async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<AdministratorView>> {
-    let (state, now_ms) = (admin.view().state, now_ms());
+    let state = admin.view().state;
+    let now_ms = now_ms();
     let items = state.administrators.values().map(|row| describe(row, &state, now_ms)).collect();
     web::Json(Page { items, next_cursor: None })
 }
@@ -71,7 +72,8 @@ pub async fn show(
     Anybody(caller): Anybody,
     name: web::Path<String>,
 ) -> Result<Tagged<AdministratorView>, ApiError> {
-    let (name, state) = (name_in_path(&name)?, admin.view().state);
+    let name = name_in_path(&name)?;
+    let state = admin.view().state;
     if caller.name != name.as_str() {
         caller.require_auditor()?;
     }
@@ -130,8 +132,8 @@ async fn change_row(
     let reset = password_hash.is_some().then(|| LoginName::Administrator(name.clone()));
     let make = |state: &State| {
         let version = find(state, name)?.version;
-        let (row, command) =
-            (VersionedRow::Administrator(name.clone()), command(state, name, change, password_hash.clone())?);
+        let row = VersionedRow::Administrator(name.clone());
+        let command = command(state, name, change, password_hash.clone())?;
         let make: MakeCommand = Box::new(move |version| if_version(row, Some(version), command));
         Ok((version, make))
     };
@@ -251,7 +253,8 @@ fn command(
     // Setting a password clears the must-change flag; otherwise the flag is kept.
     let must_change = row.is_some_and(|row| row.must_change_password) && password_hash.is_none();
     let must_change_password = change.must_change_password.unwrap_or(must_change);
-    let (name, now_ms) = (name.clone(), now_ms());
+    let name = name.clone();
+    let now_ms = now_ms();
     let is_delegate = change.role.or(row.map(|row| row.role)) == Some(AdministratorRole::Delegate);
     let accounts = match &change.accounts {
         Some(accounts) if is_delegate => {

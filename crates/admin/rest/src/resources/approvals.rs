@@ -71,7 +71,8 @@ pub async fn policy(admin: web::Data<Admin>, _: Read) -> web::Json<FourEyesView>
 fn policy_view(state: &State) -> FourEyesView {
     let policy = state.approvals.policy();
     let join_tokens = members::usable_join_tokens(state).map(|(hash, row)| {
-        let (token, until) = (join_token_in_words(hash, row), from_ms(row.expires_ms));
+        let token = join_token_in_words(hash, row);
+        let until = from_ms(row.expires_ms);
         format!("{token} is unused: until {until:.0}, a node can join with it and get the cluster secret")
     });
     let lacks_address =
@@ -170,7 +171,8 @@ pub async fn show(
     Anybody(caller): Anybody,
     id: web::Path<u64>,
 ) -> Result<web::Json<ApprovalDetail>, ApiError> {
-    let (id, state) = (*id, admin.latest_view().await.state);
+    let id = *id;
+    let state = admin.latest_view().await.state;
     let row = find(&state, &caller, id)?.clone();
     let detail = web::block(move || caller.shown(&state, detail(&state, id, &row))).await;
     Ok(web::Json(detail.map_err(|error| ApiError::internal(error.to_string()))?))
@@ -260,7 +262,8 @@ pub async fn explain(
     id: web::Path<u64>,
     Body(ApprovalExplanation { reason }): Body<ApprovalExplanation>,
 ) -> Result<web::Json<ApprovalView>, ApiError> {
-    let (id, state) = (*id, admin.fresh_view().await?.state);
+    let id = *id;
+    let state = admin.fresh_view().await?.state;
     let row = find(&state, &caller, id)?;
     if row.origin.who != caller.name || row.is_local() != caller.is_local() {
         return Err(ApiError::new(Code::Forbidden, format!("only its requester can give the reason for request {id}")));

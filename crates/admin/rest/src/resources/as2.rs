@@ -76,7 +76,8 @@ async fn generated(
     request: NewAs2Identity,
 ) -> Result<Command, ApiError> {
     let common_name = request.common_name.trim().to_owned();
-    let (bits, days) = (request.bits.unwrap_or(USUAL_BITS), request.valid_days.unwrap_or(USUAL_DAYS));
+    let bits = request.bits.unwrap_or(USUAL_BITS);
+    let days = request.valid_days.unwrap_or(USUAL_DAYS);
     if !(1..=COMMON_NAME_MAX).contains(&common_name.chars().count()) || common_name.contains(char::is_control) {
         let detail = format!("the name in the certificate must be one line of 1 to {COMMON_NAME_MAX} characters");
         return Err(ApiError::invalid("common_name", detail));
@@ -103,7 +104,8 @@ async fn generated(
 pub(super) async fn open_identity(service: &mut Service, new: &mut NewSecrets) -> Result<(), ApiError> {
     let Service::As2Identity(settings) = service else { return Ok(()) };
     let Some(file) = new.unnamed.take() else { return Ok(()) };
-    let (mut completed, passphrase) = (settings.clone(), new.passphrase.take());
+    let mut completed = settings.clone();
+    let passphrase = new.passphrase.take();
     let opening = web::block(move || {
         let key = open_as2_identity(&mut completed, &file, passphrase.as_ref());
         key.map(|key| (completed, key))

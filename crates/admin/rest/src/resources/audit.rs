@@ -80,7 +80,8 @@ pub async fn of_partner(
 ) -> Result<Found<AuditView>, ApiError> {
     let state = admin.view().state;
     let found = move || {
-        let (name, groups) = (account.as_str(), state.settings_of(&account).groups());
+        let name = account.as_str();
+        let groups = state.settings_of(&account).groups();
         let affects = |ChangeDescription { partners, .. }: &ChangeDescription| {
             let is_cut = partners.count > partners.accounts.len() as u64;
             partners.accounts.iter().any(|other| other == name)

@@ -50,7 +50,8 @@ pub(crate) fn unsigned_age_s(state: &State, status: &AuditStatus) -> u64 {
 }
 
 pub(super) fn metrics(registry: &mut Registry, state: &State) {
-    let (status, record) = (AuditStatus::of(state), state.audit.shortening());
+    let status = AuditStatus::of(state);
+    let record = state.audit.shortening();
     gauge(registry, "audit_rows", "Rows in the audit log", status.rows);
     gauge(registry, "audit_counted_rows", "Audit rows as their limit counts them", state.audit.counted_rows());
     gauge(registry, "audit_rows_max", "Audit.maxRecords", status.shortening.max_records);

@@ -142,7 +142,8 @@ pub async fn generate(
     if request.is_shared && request.common_name.is_none() {
         request.common_name = Some(state.cluster().name.clone());
     }
-    let (node, subject) = (request.node, request.alias.clone());
+    let node = request.node;
+    let subject = request.alias.clone();
     certificate(&admin, &caller, node, "certificate.generate", subject, PkiRequest::Generate(request)).await
 }
 
@@ -151,7 +152,8 @@ pub async fn import(
     Administer(caller): Administer,
     Body(request): Body<ImportCertificate>,
 ) -> Result<Tagged<CertificateView, String>, ApiError> {
-    let (node, subject) = (request.node, request.alias.clone().unwrap_or_else(|| "(the file's alias)".to_owned()));
+    let node = request.node;
+    let subject = request.alias.clone().unwrap_or_else(|| "(the file's alias)".to_owned());
     certificate(&admin, &caller, node, "certificate.import", subject, PkiRequest::Import(request)).await
 }
 
@@ -177,7 +179,8 @@ pub async fn import_reply(
     Administer(caller): Administer,
     Body(reply): Body<ImportReply>,
 ) -> Result<Tagged<CertificateView, String>, ApiError> {
-    let (node, subject) = (reply.node, reply.alias.clone());
+    let node = reply.node;
+    let subject = reply.alias.clone();
     certificate(&admin, &caller, node, "certificate.import-reply", subject, PkiRequest::ImportReply(reply)).await
 }
 
@@ -240,7 +243,8 @@ pub async fn request(
     Administer(caller): Administer,
     Body(request): Body<RequestCertificate>,
 ) -> Result<web::Json<RequestView>, ApiError> {
-    let (node, alias) = (target(&admin, request.node)?, request.alias.clone());
+    let node = target(&admin, request.node)?;
+    let alias = request.alias.clone();
     let request = PkiRequest::Request(request);
     let permit = note(&admin, &caller, node, "certificate.request", &alias, None, settings_of(&request).await?).await?;
     let views = request_views(node, permit.settle(ask(&admin, node, request).await).await?)?;

@@ -41,7 +41,8 @@ async fn confirm(
         ApiError::new(Code::WrongState, "no majority of the nodes' clocks agrees on the time")
             .remedy("correct the clocks first; 'flotilla doctor' shows them")
     })?;
-    let (now_ms, clocks_ms) = (to_ms(view.time), to_ms(clocks));
+    let now_ms = to_ms(view.time);
+    let clocks_ms = to_ms(clocks);
     if to_ms(request.time).abs_diff(clocks_ms) > CONFIRMED_WITHIN_MS {
         let detail = format!("the nodes' clocks show {clocks:.0}, not {:.0}", request.time);
         return Err(ApiError::new(Code::WrongState, detail).remedy("correct the clocks, or confirm their time"));

@@ -62,7 +62,8 @@ impl DeadlineRow<'_> {
 }
 
 fn rows<'a>(state: &'a State, is_wanted: impl Fn(&AccountName) -> bool) -> impl Iterator<Item = DeadlineRow<'a>> {
-    let (now_ms, most) = (now_ms(), if state.expectations.is_empty() { 0 } else { usize::MAX });
+    let now_ms = now_ms();
+    let most = if state.expectations.is_empty() { 0 } else { usize::MAX };
     let accounts = state.partners.accounts().iter().take(most).map(|(account, _)| account);
     accounts.filter(move |account| is_wanted(account)).flat_map(move |account| rows_of(state, account, now_ms))
 }
@@ -127,7 +128,8 @@ pub fn search(
     part: &Part,
 ) -> Result<Found<DeadlineView>, ApiError> {
     check_state_name(query)?;
-    let (state, text) = (admin.view().state, text.trim().to_lowercase());
+    let state = admin.view().state;
+    let text = text.trim().to_lowercase();
     let has_text = |name: &str| text.is_empty() || name.to_lowercase().contains(&text);
     let all = rows(&state, |account| matches_account(scope, query, account));
     let matching = all.filter(|row| {
@@ -205,7 +207,8 @@ fn remark_on_undelivered(state: &State, row: &DeadlineRow<'_>) -> Option<String>
 }
 
 fn describe(state: &State, row: &DeadlineRow<'_>) -> DeadlineView {
-    let (times, mail) = (row.shown.map(|shown| shown.times), row.shown.and_then(|shown| shown.mail.as_ref()));
+    let times = row.shown.map(|shown| shown.times);
+    let mail = row.shown.and_then(|shown| shown.mail.as_ref());
     let next = row.watch.and_then(|watch| watch.next.as_ref());
     let results = row.watch.into_iter().flat_map(|watch| {
         let passed = watch.passed.iter().map(|passed| (passed.times.due_ms, passed.state));

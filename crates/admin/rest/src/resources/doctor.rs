@@ -50,7 +50,8 @@ pub async fn examine(
         items.extend(public_certificates(&state, own, now_ms()));
         items.extend(overdue_erasure(&state, own, now_ms()));
         items.extend(ineffective_placement(&state, own));
-        let (configuration, reader) = (std::sync::Arc::clone(&state), admin.clone());
+        let configuration = std::sync::Arc::clone(&state);
+        let reader = admin.clone();
         let checking = web::block(move || {
             let mut findings = crate::doctor::stored_settings(&configuration, own);
             findings.extend(crate::doctor::next_backup(&configuration, own));
@@ -115,7 +116,8 @@ fn findings_of_state(state: &flotilla_model::State, node: NodeId) -> Vec<flotill
 
 /// The node's clock is compared with those of most nodes, because the cluster's time may be the wrong one.
 async fn ask(admin: &Admin, node: NodeId, clocks_ahead_ms: i64) -> NodeExamination {
-    let (begun, begun_ms) = (Instant::now(), now_ms().saturating_add_signed(clocks_ahead_ms));
+    let begun = Instant::now();
+    let begun_ms = now_ms().saturating_add_signed(clocks_ahead_ms);
     let answer = admin.ask(node, NodeRequest::Examine).await;
     let took_ms = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
     let found = match answer {

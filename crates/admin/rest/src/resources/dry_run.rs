@@ -52,8 +52,10 @@ pub async fn dry_run(
                 .remedy("create a route, or send the steps with the request"));
         }
     };
-    let (path, size_bytes) = (subject.file.as_ref().map(|file| file.path.to_string()), subject.length());
-    let (lane, name) = (lane(route.as_deref(), &account), account.to_string());
+    let path = subject.file.as_ref().map(|file| file.path.to_string());
+    let size_bytes = subject.length();
+    let lane = lane(route.as_deref(), &account);
+    let name = account.to_string();
     // A `select` may walk through all files of the account.
     let rehearse = move || {
         let deletes = request.schedule.and_then(|_| deletions(&state, &account, &steps, now_ms()));

@@ -76,7 +76,8 @@ pub(super) async fn pair(
     code: &Password,
     mut expected_version: Option<u64>,
 ) -> Result<Integration, ApiError> {
-    let (address, code) = (address_in(&row.urls)?, read_code(code)?);
+    let address = address_in(&row.urls)?;
+    let code = read_code(code)?;
     require_approval(admin, caller, state, name, row.clone(), expected_version).await?;
     let edges = admin.parts().edges.as_ref().ok_or_else(|| ApiError::internal("this node has no Edges"))?;
     let key = edges.pair(&address, &code).await.map_err(|error| ApiError::new(Code::WrongState, error.to_string()))?;

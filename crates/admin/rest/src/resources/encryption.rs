@@ -120,7 +120,8 @@ async fn failure_of(admin: &Admin, member: &Member) -> Option<String> {
 pub(crate) fn describe(state: &State) -> EncryptionView {
     let keys: Vec<DataKeyView> =
         state.encryption.data_keys().iter().map(|(number, row)| key(state, *number, row)).collect();
-    let (is_on, left) = (!keys.is_empty(), encryption::left_to_convert(state));
+    let is_on = !keys.is_empty();
+    let left = encryption::left_to_convert(state);
     let is_erasure_pending = is_erasure_pending(state);
     let is_retiring = keys.iter().any(|key| key.state == DataKeyState::Retiring);
     let mut obstacles = Vec::new();
@@ -178,8 +179,9 @@ fn key(state: &State, number: u32, row: &DataKeyRow) -> DataKeyView {
 }
 
 pub(super) fn metrics(registry: &mut Registry, state: &State, status: &NodeStatus) {
-    let (current, clear, left) =
-        (state.encryption.data_keys().values().next_back(), state.key_usage(None), encryption::left_to_convert(state));
+    let current = state.encryption.data_keys().values().next_back();
+    let clear = state.key_usage(None);
+    let left = encryption::left_to_convert(state);
     gauge(registry, "encryption_on", "1 when new contents and event data are encrypted", u64::from(current.is_some()));
     gauge(registry, "encryption_keys", "Data keys", state.encryption.data_keys().len() as u64);
     let help = "Creation of the current data key, Unix time; 0 without one";

@@ -88,7 +88,8 @@ pub(super) fn scan(
 ) -> Option<u64> {
     let from = EventId(cursor.unwrap_or(0).saturating_add(1));
     let mut rows = candidates(state, filter, from);
-    let (mut last, mut count) = (None, 0);
+    let mut last = None;
+    let mut count = 0;
     for row in rows.by_ref().take(SCANNED_ROWS_MAX) {
         last = Some(row.id.0);
         if filter.matches(state, row) {

@@ -235,7 +235,8 @@ pub(super) async fn change_many_except(
         return Err(ApiError::invalid("ids", format!("a request must list 1 to {CHANGED_EVENTS_MAX} events"))
             .remedy("send the rest in further requests"));
     }
-    let (before, scope) = (admin.view().state, who.1);
+    let before = admin.view().state;
+    let scope = who.1;
     let asked: BTreeSet<EventId> = ids.iter().copied().collect();
     let released = events_to_release(&before, scope, &ids, &action);
     let (applied, changed, refused) = change(admin, who, ids, action, excluded).await?;
@@ -296,13 +297,17 @@ async fn change(
         let applied = Committed { index: admin.view().index, outcome: Outcome::Done };
         return Ok((applied, 0, others));
     }
-    let (operation, first, last) = (name(&action), events.first().copied(), events.last().copied());
+    let operation = name(&action);
+    let first = events.first().copied();
+    let last = events.last().copied();
     let applied = admin.change(caller, Command::Queue(ChangeEvents { events, action, now_ms: now_ms() })).await?;
     let Outcome::EventsChanged { changed, refused } = &applied.outcome else {
         return Err(ApiError::internal("unexpected response from the log"));
     };
-    let (changed, refused) = (*changed, refused.clone());
-    let (first, last) = (first.map_or(0, |id| id.0), last.map_or(0, |id| id.0));
+    let changed = *changed;
+    let refused = refused.clone();
+    let first = first.map_or(0, |id| id.0);
+    let last = last.map_or(0, |id| id.0);
     tracing::info!(
         operation,
         changed,

@@ -38,7 +38,8 @@ pub async fn list(
     ReadOf(scope): ReadOf,
     query: web::Query<EventQuery>,
 ) -> Result<web::Json<Page<EventView>>, ApiError> {
-    let (limit, filter) = (page_size(query.limit)?, EventFilter::read(&query, scope)?);
+    let limit = page_size(query.limit)?;
+    let filter = EventFilter::read(&query, scope)?;
     let state = admin.view().state;
     let mut items = Vec::new();
     let describe = |row: &EventRecord| items.push(filter.scope.shown(&state, event_view::describe(&state, row)));
@@ -55,7 +56,8 @@ pub async fn search(
     cause: Option<String>,
     mut part: Part,
 ) -> Result<Found<EventView>, ApiError> {
-    let (state, filter) = (admin.view().state, EventFilter::read(&query, scope)?);
+    let state = admin.view().state;
+    let filter = EventFilter::read(&query, scope)?;
     if part.sort.is_empty() {
         "-event".clone_into(&mut part.sort);
     }

@@ -97,7 +97,8 @@ pub fn search(
     text: &str,
     part: &Part,
 ) -> Result<Found<ExpectationView>, ApiError> {
-    let (state, text) = (admin.view().state, text.trim().to_lowercase());
+    let state = admin.view().state;
+    let text = text.trim().to_lowercase();
     let owner = owner_of(owner.account.as_deref(), owner.group.as_deref())?;
     let has_text = |name: &str| text.is_empty() || name.to_lowercase().contains(&text);
     let rows = state.expectations.iter().filter(|(key, _)| {
@@ -112,7 +113,8 @@ pub fn search(
 
 /// The expectations of these owners. Those of an account include those of its groups.
 pub fn applying_to(admin: &Admin, _: &Read, owners: &[ExpectationOwner], part: &Part) -> Found<ExpectationView> {
-    let (state, mut rows) = (admin.view().state, BTreeMap::new());
+    let state = admin.view().state;
+    let mut rows = BTreeMap::new();
     for owner in owners {
         match owner {
             ExpectationOwner::Account(account) => rows.extend(expectations::expectations_for(&state, account)),
@@ -172,7 +174,8 @@ pub async fn show(
     name: web::Path<String>,
     owner: web::Query<ExpectationOwnerQuery>,
 ) -> Result<Tagged<ExpectationView>, ApiError> {
-    let (key, state) = (key_of(&name, &owner)?, admin.view().state);
+    let key = key_of(&name, &owner)?;
+    let state = admin.view().state;
     let row =
         state.expectations.get(&key).ok_or_else(|| ApiError::not_found(format!("there is no expectation {key}")))?;
     Ok(Tagged { version: row.version, document: describe(&state, &key, row) })

@@ -135,7 +135,8 @@ pub async fn put_file(
     query: &NewFileQuery,
     pieces: ContentStream,
 ) -> Result<FileSaved, ApiError> {
-    let (state, caller) = (admin.fresh_view().await?.state, &guard.0);
+    let state = admin.fresh_view().await?.state;
+    let caller = &guard.0;
     let account = account_named(&state, &guard.0, &query.account)?;
     if query.path.ends_with('/') {
         return Err(ApiError::invalid("path", "a file name cannot end with a slash"));

@@ -65,7 +65,8 @@ pub(super) fn add(routes: &mut Routes) {
 /// The source of one account. A value must not lead out of the folder that the template names.
 fn filled(state: &State, account: &AccountName, template: &str) -> Result<String, ApiError> {
     let variables = state.settings_of(account).variables().iter().filter_map(|entry| entry.split_once('='));
-    let (mut folder, mut rest) = (String::new(), template);
+    let mut folder = String::new();
+    let mut rest = template;
     while let Some((before, (name, after))) =
         rest.split_once('{').and_then(|(before, rest)| Some((before, rest.split_once('}')?)))
     {
@@ -290,7 +291,8 @@ async fn list_source(
     let (state, account, open) = open_import(&admin, &guard, &name).await?;
     let home = old_home_of(&state, &account).map(|home| format!("{}/", home.trim_matches('/')));
     drop(state);
-    let ((site, folder), (_, top)) = (at_site(&open, &query.folder)?, at_site(&open, "")?);
+    let (site, folder) = at_site(&open, &query.folder)?;
+    let (_, top) = at_site(&open, "")?;
     let permit = admin.authorise(&guard.0, StaffAction::Import(&account, vec![EffectKind::ReadNames.on_all()])).await?;
     // The partner may have made a link of the import's own folder.
     let mut part = top.as_str();

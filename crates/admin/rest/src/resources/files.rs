@@ -42,13 +42,16 @@ pub(crate) async fn list(
     let beyond_folders = query.cursor.as_deref().and_then(ReferenceId::parse).filter(|_| has_all_holders);
     let cursor = query.cursor.as_deref().filter(|_| beyond_folders.is_none());
     let cursor = cursor.map(Cursor::parse).transpose()?.unwrap_or_default();
-    let (state, query) = (admin.view().state, query.into_inner());
+    let state = admin.view().state;
+    let query = query.into_inner();
     let found = move || {
         // A cursor reveals a file name, so a delegate's cursor must point to a file in their scope.
         let rows =
             state.files.files_after(account.as_ref(), cursor.after.clone()).filter(|(owner, ..)| scope.covers(owner));
         let mut rows = rows.skip(cursor.skipped).take_while(|_| beyond_folders.is_none());
-        let (mut page, mut cursor, mut bytes) = (FileList::default(), cursor, 0);
+        let mut page = FileList::default();
+        let mut cursor = cursor;
+        let mut bytes = 0;
         for (owner, path, file) in rows.by_ref().take(SCANNED_ROWS_MAX) {
             cursor.pass(owner, &path);
             let is_named = query.contains.as_deref().is_none_or(|part| path.as_str().contains(part));
@@ -93,7 +96,9 @@ pub async fn search_below(
     part: Part,
 ) -> Result<Found<FileView>, ApiError> {
     let prefix = if folder.is_empty() { String::new() } else { format!("{folder}/") };
-    let (account, wanted, state) = (name_in_path(account)?, part_of_path.trim().to_lowercase(), admin.view().state);
+    let account = name_in_path(account)?;
+    let wanted = part_of_path.trim().to_lowercase();
+    let state = admin.view().state;
     scope.require(&account)?;
     let found = move || {
         let rows = state.files.files_after(Some(&account), None);
@@ -160,7 +165,8 @@ impl Cursor {
         let (file, skipped) = text.split_once('\\').unwrap_or((text, "0"));
         // Account names contain no slash.
         let parse = |(owner, path)| Some((AccountName::parse(owner).ok()?, FilePath::parse(path).ok()?));
-        let (after, skipped) = (file.split_once('/').and_then(parse), skipped.parse().map_err(|_| invalid())?);
+        let after = file.split_once('/').and_then(parse);
+        let skipped = skipped.parse().map_err(|_| invalid())?;
         if after.is_some() || (file.is_empty() && skipped > 0) { Ok(Self { after, skipped }) } else { Err(invalid()) }
     }
 
@@ -208,7 +214,8 @@ mod tests {
     const SESSION: SessionId = SessionId(1);
 
     fn cluster_of_one_node() -> State {
-        let (text, now_ms) = (str::to_owned, NOW_MS);
+        let text = str::to_owned;
+        let now_ms = NOW_MS;
         let authority =
             Authority { fingerprint: text("ca"), certificate_pem: text("PEM"), node: None, added_ms: now_ms };
         let mut state = State::default();
@@ -243,7 +250,9 @@ mod tests {
 
     #[test]
     fn a_file_in_the_log_is_available_without_its_holder() {
-        let (mut state, ann, now_ms) = (cluster_of_one_node(), AccountName::parse("ann").unwrap(), NOW_MS);
+        let mut state = cluster_of_one_node();
+        let ann = AccountName::parse("ann").unwrap();
+        let now_ms = NOW_MS;
         let path = |name: &str| FilePath::parse(name).unwrap();
         let stored = |name: &str, number: u8| {
             Command::from(FileStored {
@@ -261,7 +270,8 @@ mod tests {
                 now_ms,
             })
         };
-        let (password, carried) = (Some(Password::Hash("$argon2id$".to_owned())), Some(Payload::new(b"abc")));
+        let password = Some(Password::Hash("$argon2id$".to_owned()));
+        let carried = Some(Payload::new(b"abc"));
         for command in [
             Command::Partners(PutAccount(PutAccount { password, ..PutAccount::new(ann.clone(), now_ms) })),
             stored("on-disk", 1),

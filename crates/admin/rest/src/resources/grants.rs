@@ -43,7 +43,9 @@ fn usual_lifetime_ms(state: &State) -> u64 {
 
 /// An invitation in the cluster's language, and for its usual time. It may be part of a batch.
 pub(crate) fn invitation(state: &State, by: &str, account: &AccountName, login: &AccountName) -> Command {
-    let (account, login, lifetime_ms) = (account.clone(), login.clone(), usual_lifetime_ms(state));
+    let account = account.clone();
+    let login = login.clone();
+    let lifetime_ms = usual_lifetime_ms(state);
     Command::Grants(Invite {
         account,
         login,
@@ -88,7 +90,8 @@ async fn invite(
     name: web::Path<String>,
     Body(request): Body<InvitationRequest>,
 ) -> Result<web::Json<GrantView>, ApiError> {
-    let (login, state) = (name_in_path(&name)?, admin.fresh_view().await?.state);
+    let login = name_in_path(&name)?;
+    let state = admin.fresh_view().await?.state;
     let account = state.partners.account_of(&login).clone();
     if request.new_account.is_none() {
         logins::require(&state, &scope, &login)?;
@@ -136,7 +139,9 @@ async fn list(
     ReadOf(scope): ReadOf,
     query: web::Query<GrantQuery>,
 ) -> Result<web::Json<Page<GrantView>>, ApiError> {
-    let (limit, state, query) = (page_size(query.limit)?, admin.view().state, query.into_inner());
+    let limit = page_size(query.limit)?;
+    let state = admin.view().state;
+    let query = query.into_inner();
     if query.purpose.as_deref().is_some_and(|purpose| !PURPOSES.contains(&purpose)) {
         return Err(ApiError::invalid("purpose", format!("use one of {}", PURPOSES.join(", "))));
     }
@@ -165,7 +170,8 @@ async fn show(
     ReadOf(scope): ReadOf,
     id: web::Path<u64>,
 ) -> Result<web::Json<GrantView>, ApiError> {
-    let (state, id) = (admin.view().state, GrantId(*id));
+    let state = admin.view().state;
+    let id = GrantId(*id);
     Ok(web::Json(describe(&state, id, find(&state, &scope, id)?)))
 }
 

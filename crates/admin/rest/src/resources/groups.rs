@@ -52,7 +52,8 @@ pub async fn show(
     ReadOf(scope): ReadOf,
     name: web::Path<String>,
 ) -> Result<Tagged<GroupView>, ApiError> {
-    let (name, state) = (typed_name(&name)?, admin.view().state);
+    let name = typed_name(&name)?;
+    let state = admin.view().state;
     require(&scope, Some(&name))?;
     let group = state.partners.groups().get(&name);
     let group = group.ok_or_else(|| ApiError::not_found(format!("there is no group {name}")))?;

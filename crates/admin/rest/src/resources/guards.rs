@@ -72,7 +72,8 @@ async fn list(
     _: Read,
     query: web::Query<GuardsQuery>,
 ) -> Result<web::Json<Page<GuardMemoryView>>, ApiError> {
-    let (state, part) = (admin.view().state, part_of(query.cursor, query.limit)?);
+    let state = admin.view().state;
+    let part = part_of(query.cursor, query.limit)?;
     let entries_max = GuardBudget::of(&state.parameters).account;
     Ok(page_of(memories(&state), &part, |(memory, usage, entries)| GuardMemoryView {
         account: memory.account().map(ToString::to_string),
@@ -100,7 +101,8 @@ async fn series(
     _: Read,
     query: web::Query<GuardSeriesQuery>,
 ) -> Result<web::Json<Page<GuardSeriesView>>, ApiError> {
-    let (state, part) = (admin.view().state, part_of(query.cursor, query.limit)?);
+    let state = admin.view().state;
+    let part = part_of(query.cursor, query.limit)?;
     let memory = memory_of(query.account.as_deref(), query.memory.as_deref())?;
     if !state.guards.memories().any(|(known, _)| *known == memory) {
         return Err(ApiError::not_found(format!("the guards remember nothing for the {memory}")));

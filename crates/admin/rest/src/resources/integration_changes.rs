@@ -32,8 +32,10 @@ pub(super) async fn patch(
         let state = admin.fresh_view().await?.state;
         let row = integrations::find(&state, &name)?;
         let request = patched(integrations::settings_of(row).into(), patch.clone(), &row.kind)?;
-        let (path, version) = (web::Path::from(name.to_string()), expected_version.unwrap_or(row.version));
-        let (guard, expected) = (Administer(caller.clone()), Precondition(Some(version)));
+        let path = web::Path::from(name.to_string());
+        let version = expected_version.unwrap_or(row.version);
+        let guard = Administer(caller.clone());
+        let expected = Precondition(Some(version));
         match integrations::change(admin.clone(), guard, path, expected, Body(request)).await {
             Err(error) if error.code == Code::VersionConflict && expected_version.is_none() => {}
             answer => return answer,
@@ -91,7 +93,8 @@ fn merge(target: &mut Value, patch: Map<String, Value>) {
 
 /// Removes the secrets from a request and returns them. Only sites distinguish between the `password` part and an unnamed secret.
 pub(super) fn take_secrets(request: &mut IntegrationRequest) -> NewSecrets {
-    let (mut unnamed, mut parts) = (request.password.take(), std::mem::take(&mut request.secrets));
+    let mut unnamed = request.password.take();
+    let mut parts = std::mem::take(&mut request.secrets);
     let is_given = matches!(parts.get(&SecretPart::Password), Some(Some(text)) if !text.as_str().is_empty());
     if unnamed.is_none() && is_given && !matches!(request.service, Some(Service::Site(_))) {
         unnamed = parts.remove(&SecretPart::Password).flatten();

@@ -23,7 +23,9 @@ pub async fn search(
     text: &str,
     part: Part,
 ) -> Result<Found<IntegrationView>, ApiError> {
-    let (state, secrets, text) = (admin.view().state, admin.parts().secrets.current(), text.trim().to_lowercase());
+    let state = admin.view().state;
+    let secrets = admin.parts().secrets.current();
+    let text = text.trim().to_lowercase();
     let problems = admin.parts().facts.status().integration_problems;
     let searching = move || {
         let has_text = |field: &str| field.to_lowercase().contains(&text);

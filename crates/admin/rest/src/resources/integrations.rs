@@ -83,7 +83,8 @@ pub async fn show(
     _: Read,
     name: web::Path<String>,
 ) -> Result<Tagged<IntegrationView>, ApiError> {
-    let (name, state) = (typed_name(&name)?, admin.view().state);
+    let name = typed_name(&name)?;
+    let state = admin.view().state;
     let row = find(&state, &name)?.clone();
     let problems = admin.parts().facts.status().integration_problems;
     let secrets = admin.parts().secrets.current();
@@ -104,7 +105,8 @@ pub async fn change(
     Precondition(mut expected_version): Precondition,
     Body(request): Body<IntegrationRequest>,
 ) -> Result<Versioned<Done>, ApiError> {
-    let (name, state) = (typed_name(&name)?, admin.fresh_view().await?.state);
+    let name = typed_name(&name)?;
+    let state = admin.fresh_view().await?.state;
     let code = edge_keys::code_in(&request);
     let mut integration = checked(&admin, &state, &name, request, &mut expected_version).await?;
     if let Some(code) = code {
@@ -191,8 +193,8 @@ pub(super) fn text_errors(
     service: Option<&Service>,
     former: Option<&Integration>,
 ) -> Vec<SettingError> {
-    let (checker, settings) =
-        (Checker::of(state), |service: &Service| serde_json::json!(service)[service.kind()].take());
+    let checker = Checker::of(state);
+    let settings = |service: &Service| serde_json::json!(service)[service.kind()].take();
     let mut errors = checker.urls(urls, former.map_or(&[][..], |row| &row.urls));
     let stored = former.and_then(Service::of).as_ref().map(settings);
     errors.extend(
@@ -243,7 +245,8 @@ fn check_edge(
         let row =
             row.ok_or_else(|| ApiError::invalid("password", "a new Edge needs the code from 'flotilla edge init'"))?;
         let former: EdgeSettings = serde_json::from_str(&row.settings).unwrap_or_default();
-        (edge.fingerprint, edge.renewed_at_ms) = (former.fingerprint, former.renewed_at_ms);
+        edge.fingerprint = former.fingerprint;
+        edge.renewed_at_ms = former.renewed_at_ms;
         // Overwriting a renewal would bring back keys that the Edge no longer accepts.
         expected_version.get_or_insert(row.version);
         return Ok(edge);
@@ -302,7 +305,8 @@ pub async fn test(
     _: Operate,
     name: web::Path<String>,
 ) -> Result<web::Json<Page<IntegrationCheck>>, ApiError> {
-    let (name, state) = (typed_name(&name)?, admin.fresh_view().await?.state);
+    let name = typed_name(&name)?;
+    let state = admin.fresh_view().await?.state;
     let problem = mappings::problem(&state, find(&state, &name)?);
     let ask = async |node: NodeId| {
         let failed = |detail: String| {

@@ -31,7 +31,9 @@ struct DepthLabels {
 type Row<'a> = (LaneId, &'a Lane, LaneCounts);
 
 pub(super) fn queue(registry: &mut Registry, state: &State) {
-    let (queue, totals, bounds) = (state.queue_statistics(), state.totals(), state.parameters.queue_bounds());
+    let queue = state.queue_statistics();
+    let totals = state.totals();
+    let bounds = state.parameters.queue_bounds();
     gauge(registry, "queue_ready", "Events waiting for a worker", queue.ready);
     gauge(registry, "queue_waiting", "Events waiting for their due time or their next attempt", queue.waiting);
     gauge(registry, "queue_blocked", "Events blocked by earlier events with the same ordering key", queue.blocked);
@@ -65,7 +67,8 @@ pub(super) fn lanes(registry: &mut Registry, state: &State) {
     let (shown, others) = deepest(state.queue.lanes_from(LaneId(0)).collect(), LANES_SHOWN);
     let depth = Family::<DepthLabels, Gauge>::default();
     let age = Family::<LaneLabels, Gauge<f64, std::sync::atomic::AtomicU64>>::default();
-    let (weight, paused) = (Family::<LaneLabels, Gauge>::default(), Family::<LaneLabels, Gauge>::default());
+    let weight = Family::<LaneLabels, Gauge>::default();
+    let paused = Family::<LaneLabels, Gauge>::default();
     for (id, lane, counts) in &shown {
         let labels = LaneLabels { lane: lane.name.to_string() };
         set_depth(&depth, &labels.lane, *counts);

@@ -64,7 +64,8 @@ pub fn search(admin: &Admin, _: Read, part: &Part) -> Found<LaneView> {
 }
 
 async fn show(admin: web::Data<Admin>, _: Read, name: web::Path<String>) -> Result<Tagged<LaneView>, ApiError> {
-    let (name, state) = (lane_in_path(&name)?, admin.view().state);
+    let name = lane_in_path(&name)?;
+    let state = admin.view().state;
     let (id, lane) = state.queue.lane(&name).ok_or_else(|| no_such_lane(&name))?;
     Ok(Tagged { version: lane.version(), document: describe(&state, id, lane, state.queue.lane_counts(id)) })
 }

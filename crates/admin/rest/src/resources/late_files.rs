@@ -123,7 +123,8 @@ async fn begin(
     {
         return Err(ApiError::invalid("list", "the list is too long, or has control characters"));
     }
-    let (cluster, state) = (cluster_of(&request.cluster_id)?, admin.fresh_view().await?.state);
+    let cluster = cluster_of(&request.cluster_id)?;
+    let state = admin.fresh_view().await?.state;
     recovery::Parting::of(&state, cluster)
         .map_err(|rejection| ApiError::new(Code::WrongState, rejection.to_string()))?;
     let secrets = admin.parts().secrets.current();

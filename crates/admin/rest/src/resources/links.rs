@@ -39,7 +39,8 @@ type Listed<'a> = (GrantId, &'a Grant, &'a Link);
 
 /// The matching links, newest first.
 fn matching<'a>(state: &'a State, scope: &'a Scope, query: &'a LinkQuery) -> impl Iterator<Item = Listed<'a>> {
-    let (part, now_ms) = (query.to.as_deref().unwrap_or_default().to_lowercase(), now_ms());
+    let part = query.to.as_deref().unwrap_or_default().to_lowercase();
+    let now_ms = now_ms();
     let rows = state.grants.range(..GrantId(query.cursor.unwrap_or(u64::MAX))).rev();
     rows.filter_map(|(id, grant)| Some((*id, grant, grant.link()?))).filter(move |(_, grant, _)| {
         scope.covers(&grant.account)
@@ -55,7 +56,9 @@ async fn list(
     ReadOf(scope): ReadOf,
     query: web::Query<LinkQuery>,
 ) -> Result<web::Json<Page<LinkView>>, ApiError> {
-    let (limit, state, query) = (page_size(query.limit)?, admin.view().state, query.into_inner());
+    let limit = page_size(query.limit)?;
+    let state = admin.view().state;
+    let query = query.into_inner();
     let found = move || {
         let mut rows = matching(&state, &scope, &query);
         let items: Vec<_> = rows.by_ref().take(limit).map(|row| describe(&state, row)).collect();

@@ -71,7 +71,8 @@ pub async fn list(
     ReadOf(scope): ReadOf,
     name: web::Path<String>,
 ) -> Result<web::Json<Page<PartnerLoginView>>, ApiError> {
-    let (name, state) = (name_in_path(&name)?, admin.view().state);
+    let name = name_in_path(&name)?;
+    let state = admin.view().state;
     scope.require(&name)?;
     accounts::find(&state, &name)?;
     let items = state.logins_of(&name).map(|login| describe(&state, login)).collect();
@@ -83,7 +84,8 @@ pub async fn show(
     ReadOf(scope): ReadOf,
     path: LoginPath,
 ) -> Result<Tagged<PartnerLoginView>, ApiError> {
-    let ((account, name), state) = (names_in(&path, &scope)?, admin.view().state);
+    let (account, name) = names_in(&path, &scope)?;
+    let state = admin.view().state;
     let document = describe(&state, find(&state, &account, &name)?);
     Ok(Tagged { version: document.version, document })
 }
@@ -223,7 +225,8 @@ fn unconfirmed_name(state: &State, login: Login<'_>) -> Option<String> {
 
 /// Names the settings that do less than they seem to. Refusing them would not help, because the account and its groups can change later.
 pub(super) fn warnings(login: Login<'_>) -> Vec<String> {
-    let ([of_account, own], usable) = (login.limits(), login.protocols());
+    let [of_account, own] = login.limits();
+    let usable = login.protocols();
     let unusable = own.protocols().iter().filter(|protocol| !usable.contains(protocol));
     let mut warnings: Vec<_> = unusable
         .map(|protocol| {

@@ -30,7 +30,8 @@ pub async fn set(
     node: web::Path<u64>,
     Body(request): Body<ZoneChange>,
 ) -> Result<web::Json<ZoneChanged>, ApiError> {
-    let (node, zone) = (NodeId(*node), request.zone.as_deref().map(zone_name).transpose()?);
+    let node = NodeId(*node);
+    let zone = request.zone.as_deref().map(zone_name).transpose()?;
     let command = Command::Members(SetMemberZone { node, zone, now_ms: now_ms() });
     let before = admin.fresh_view().await?.state;
     let mut after = State::clone(&before);

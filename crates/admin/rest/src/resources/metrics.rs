@@ -68,7 +68,9 @@ async fn metrics(admin: web::Data<Admin>, _: Read) -> Result<HttpResponse, ApiEr
 }
 
 fn access(registry: &mut Registry, admin: &Admin, view: &View, waiting: u64) {
-    let (state, now_ms, guard) = (&view.state, now_ms(), admin.login_guard());
+    let state = &view.state;
+    let now_ms = now_ms();
+    let guard = admin.login_guard();
     counter(registry, "admin_logins_refused", "Administrator logins that this node has refused", guard.refused_total());
     let help = "Administrator logins that this node has refused without checking credentials, after too many failures";
     counter(registry, "admin_logins_limited", help, guard.limited_total());
@@ -203,7 +205,8 @@ fn rebalancing(registry: &mut Registry, status: &flotilla_api::RebalancingStatus
 }
 
 fn transfers(registry: &mut Registry, status: &NodeStatus) {
-    let (files, gateway) = (&status.files, &status.gateway);
+    let files = &status.files;
+    let gateway = &status.gateway;
     gauge(registry, "files_blobs", "File contents stored on this node", files.blobs);
     gauge(registry, "files_bytes", "Total size of the file contents on this node", files.bytes);
     gauge(
@@ -257,7 +260,8 @@ fn cluster(registry: &mut Registry, view: &View) {
     gauge(registry, "transfer_records", "Rows in the transfer log", view.state.transfers.len());
     let failed = view.state.transfers.failed().count();
     gauge(registry, "transfers_failed", "Rows in the transfer log that have failed or have an unknown outcome", failed);
-    let (mut no_route, mut unnamed) = (0_usize, 0_usize);
+    let mut no_route = 0_usize;
+    let mut unnamed = 0_usize;
     for (_, kind) in transfers::waiting_files(&view.state) {
         *(if kind == flotilla_model::UndeliveredKind::NoRoute { &mut no_route } else { &mut unnamed }) += 1;
     }

@@ -40,7 +40,8 @@ pub async fn list(
     query: web::Query<MigrationQuery>,
 ) -> Result<web::Json<Page<PartnerMove>>, ApiError> {
     let group: Option<GroupName> = query.group.as_deref().map(|name| name_at("group", name)).transpose()?;
-    let (state, is_waiting) = (admin.latest_view().await.state, query.waiting);
+    let state = admin.latest_view().await.state;
+    let is_waiting = query.waiting;
     if let Some(group) =
         group.as_ref().filter(|name| !scope.is_of_delegate() && !state.partners.groups().contains(name))
     {
@@ -85,12 +86,14 @@ fn stuck_files(state: &State) -> StuckFiles<'_> {
 
 /// `None` for an account that does not come from another server.
 fn describe(state: &State, row: &Account, stuck: &StuckFiles<'_>) -> Option<PartnerMove> {
-    let (name, settings) = (&row.name, state.settings_of(&row.name));
+    let name = &row.name;
+    let settings = state.settings_of(&row.name);
     let import = state.migration.import_of(name);
     if settings.flow().is_none() && settings.password_from().is_none() && import.is_none() {
         return None;
     }
-    let (login, mut problems) = (state.login(name)?, Vec::new());
+    let login = state.login(name)?;
+    let mut problems = Vec::new();
     let password = password_progress(state, login, &mut problems);
     problems.extend(flow_problems(state, row));
     let counts = stuck

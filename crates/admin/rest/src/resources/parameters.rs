@@ -70,7 +70,9 @@ pub async fn change(
     Precondition(expected_version): Precondition,
     Body(change): Body<flotilla_api::ParameterChange>,
 ) -> Result<Versioned<Done>, ApiError> {
-    let (name, node, value) = (name.into_inner(), query.node, change.value);
+    let name = name.into_inner();
+    let node = query.node;
+    let value = change.value;
     let change = read_change(BulkParameterChange { name, node, value, expected_version })?;
     check(&admin, std::slice::from_ref(&change)).await?;
     let ParameterChange { name, node, value, expected_version } = change;

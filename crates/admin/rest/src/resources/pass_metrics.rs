@@ -21,8 +21,9 @@ pub(super) fn metrics(registry: &mut Registry, passes: &[PassStatus]) {
         }
         family
     };
-    let (backlog, age, overdue) =
-        (each(|pass| pass.backlog), each(|pass| pass.age_s), each(|pass| pass.is_overdue.into()));
+    let backlog = each(|pass| pass.backlog);
+    let age = each(|pass| pass.age_s);
+    let overdue = each(|pass| pass.is_overdue.into());
     registry.register("pass_backlog", "Contents that still need this background work", backlog);
     registry.register("pass_age_seconds", "Time since the last full pass ended", age);
     registry.register("pass_overdue", "1 if the last full pass is too old", overdue);

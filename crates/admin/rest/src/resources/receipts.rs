@@ -67,7 +67,8 @@ pub async fn of_as2_message(
     let (id, name) = path.into_inner();
     let find = move |records: Records<'_>| {
         let (exchanges, coverage) = as2_exchanges(records, id, &reader(&scope));
-        let (has_messages, found) = (!exchanges.is_empty(), exchanges.into_iter().find(|one| one.name == name));
+        let has_messages = !exchanges.is_empty();
+        let found = exchanges.into_iter().find(|one| one.name == name);
         found.and_then(|one| Some((one.file_name(id), one.receipt?))).ok_or_else(|| {
             if has_messages && coverage.gaps.is_empty() {
                 let error = ApiError::not_found(format!("transfer {id} has no AS2 receipt {name:.64?}"));
@@ -106,7 +107,8 @@ pub(super) fn as2_messages(records: Records<'_>, transfer: u64, scope: &Scope) -
 
 /// Reads the latest state, because a node that is cut off must not sign an outdated record.
 async fn signed(admin: &Admin, scope: Scope, record: Record) -> Result<HttpResponse, ApiError> {
-    let (state, secrets) = (admin.fresh_view().await?.state, admin.parts().secrets.current());
+    let state = admin.fresh_view().await?.state;
+    let secrets = admin.parts().secrets.current();
     let (stream, id, what) = match record {
         Record::Transfer(id) => (Stream::Transfers, id, format!("transfer {id} with a file")),
         Record::Activity(id) => (Stream::Activity, id, format!("download or failed upload {id}")),

@@ -49,7 +49,8 @@ async fn list(
     _: Read,
     query: web::Query<RecordErasureQuery>,
 ) -> Result<web::Json<Page<RecordErasureView>>, ApiError> {
-    let (state, limit) = (admin.view().state, page_size(query.limit)?);
+    let state = admin.view().state;
+    let limit = page_size(query.limit)?;
     let wanted = query.account.as_deref().map(account_of).transpose()?;
     let is_listed = |(account, row): &(&AccountName, &RecordErasure)| {
         wanted.as_ref().is_none_or(|name| name == *account) && query.cursor.is_none_or(|before| row.number < before)
@@ -102,10 +103,12 @@ async fn erase(
     Administer(caller): Administer,
     Body(request): Body<RecordErasureRequest>,
 ) -> Result<web::Json<RecordErasureView>, ApiError> {
-    let (account, state) = (account_of(&request.account)?, admin.fresh_view().await?.state);
+    let account = account_of(&request.account)?;
+    let state = admin.fresh_view().await?.state;
     // A request that waits for its approval must not cover the records that are made meanwhile.
     let until_ms = request.until.map_or(u64::MAX, to_ms);
-    let (before_ms, name) = (until_ms.min(now_ms().max(state.clock_ms()) + 1), account.clone());
+    let before_ms = until_ms.min(now_ms().max(state.clock_ms()) + 1);
+    let name = account.clone();
     admin.read_records(state, move |records| check_erasure(records, &name, until_ms)).await??;
     let command = EraseRecords { account: account.clone(), before_ms: Some(before_ms), now_ms: now_ms() };
     admin.change(&caller, Command::History(command)).await?;
@@ -158,7 +161,8 @@ async fn discard(
     id: web::Path<String>,
     query: web::Query<SegmentRemovalQuery>,
 ) -> Result<web::Json<Done>, ApiError> {
-    let (state, store) = (admin.fresh_view().await?.state, admin.parts().history.segment_store());
+    let state = admin.fresh_view().await?.state;
+    let store = admin.parts().history.segment_store();
     let segment = id.parse::<BlobId>().ok().and_then(|contents| state.history.segment(contents)).cloned();
     let (segment, store) =
         segment.zip(store).ok_or_else(|| ApiError::not_found(format!("the history has no segment {id}")))?;

@@ -36,7 +36,9 @@ pub async fn show(
     ReadOf(scope): ReadOf,
     query: web::Query<MonthlyReportQuery>,
 ) -> Result<web::Json<MonthlyReport>, ApiError> {
-    let (state, query, now_ms) = (admin.view().state, query.into_inner(), now_ms());
+    let state = admin.view().state;
+    let query = query.into_inner();
+    let now_ms = now_ms();
     let report = web::block(move || build(&state, &scope, query, now_ms)).await;
     report.map_err(|error| ApiError::internal(error.to_string()))?.map(web::Json)
 }
@@ -131,7 +133,8 @@ pub(super) fn accounts_of<'a>(
 }
 
 fn describe(state: &State, account: &Account, month: Month, held: Volume, failed_runs: u64) -> AccountReport {
-    let (since_ms, counted) = (month.start_ms(), state.transfers.monthly_figures(&account.name, month));
+    let since_ms = month.start_ms();
+    let counted = state.transfers.monthly_figures(&account.name, month);
     let deadlines = expectations::deadline_counts(state, &account.name, since_ms, month.next().start_ms());
     AccountReport {
         account: account.name.to_string(),
@@ -165,7 +168,9 @@ fn minute(at: jiff::Timestamp) -> String {
 
 /// The reasons why the figures do not cover the whole month.
 fn gaps(state: &State, month: Month, now_ms: u64) -> Vec<ReportNote> {
-    let (since_ms, until_ms, mut notes) = (month.start_ms(), month.next().start_ms(), Vec::new());
+    let since_ms = month.start_ms();
+    let until_ms = month.next().start_ms();
+    let mut notes = Vec::new();
     let mut note = |code: &str, text: String| notes.push(ReportNote { code: code.to_owned(), text, is_gap: true });
     let time = |at_ms: u64| minute(from_ms(at_ms));
     if now_ms < until_ms {
@@ -188,7 +193,8 @@ fn gaps(state: &State, month: Month, now_ms: u64) -> Vec<ReportNote> {
     }
     for (left_ms, restored_ms) in transfers::restore_gaps_ms(state) {
         if left_ms < until_ms && restored_ms > since_ms {
-            let (left, restored) = (time(left_ms), time(restored_ms));
+            let left = time(left_ms);
+            let restored = time(restored_ms);
             let text =
                 format!("The cluster was restored to an earlier state: nothing is counted from {left} to {restored}.");
             note("restored", text);

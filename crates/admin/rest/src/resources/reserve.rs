@@ -86,7 +86,9 @@ pub(crate) fn status(admin: &Admin, state: &State) -> ReserveStatus {
     if state.members.reserves().next().is_none() {
         return ReserveStatus::default();
     }
-    let (own, is_current, now_ms) = (admin.parts().facts.own_reserve_report(), is_current(admin, state), now_ms());
+    let own = admin.parts().facts.own_reserve_report();
+    let is_current = is_current(admin, state);
+    let now_ms = now_ms();
     let describe = |member: &Member| match &own {
         Some((node, report)) if *node == member.id => view(member, report, None, now_ms),
         _ => of_last_report(member, state, is_current, now_ms),
@@ -99,7 +101,8 @@ pub(crate) fn status(admin: &Admin, state: &State) -> ReserveStatus {
 
 /// Whether this node learns of each change immediately. Otherwise the main site may have acknowledged changes that its state lacks.
 fn is_current(admin: &Admin, state: &State) -> bool {
-    let (own, peers) = (admin.parts().facts.status(), admin.parts().facts.peers());
+    let own = admin.parts().facts.status();
+    let peers = admin.parts().facts.peers();
     let reaches =
         |node: NodeId| node == own.node || peers.iter().any(|peer| peer.node == node && peer.link.is_connected);
     !state.members.is_reserve(own.node)

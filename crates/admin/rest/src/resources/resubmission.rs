@@ -52,7 +52,8 @@ pub async fn resubmit(
     id: web::Path<u64>,
     query: web::Query<ResubmissionQuery>,
 ) -> Result<web::Json<Resubmitted>, ApiError> {
-    let (transfer, state) = (TransferId(*id), admin.fresh_view().await?.state);
+    let transfer = TransferId(*id);
+    let state = admin.fresh_view().await?.state;
     let (command, resubmission) = prepare(&admin, state, transfer, query.into_inner()).await?;
     let applied = admin.change(&caller, command).await?;
     let Outcome::Resubmitted { event } = applied.outcome else {

@@ -181,9 +181,12 @@ impl CheckedRoute {
     }
 
     pub async fn effects(&self, admin: &Admin) -> Result<RouteEffects, ApiError> {
-        let (state, (account, kind), wanted) = (admin.view().state, self.key.clone(), self.wanted.clone());
+        let state = admin.view().state;
+        let (account, kind) = self.key.clone();
+        let wanted = self.wanted.clone();
         let work_out = move || {
-            let (shared, steps) = (account.is_none().then_some(&kind), &wanted.route.steps);
+            let shared = account.is_none().then_some(&kind);
+            let steps = &wanted.route.steps;
             let row = SharedRoute {
                 groups: wanted.groups.iter().map(|name| (name.clone(), 0)).collect(),
                 accounts: wanted.accounts.iter().map(|name| (name.clone(), 0)).collect(),
@@ -210,7 +213,9 @@ impl CheckedRoute {
         admin: &Admin,
         caller: &Caller,
     ) -> Result<Option<flotilla_api::RehearsalReport>, ApiError> {
-        let (state, (account, kind), wanted) = (admin.view().state, self.key.clone(), self.wanted.clone());
+        let state = admin.view().state;
+        let (account, kind) = self.key.clone();
+        let wanted = self.wanted.clone();
         if !kind.as_str().starts_with(flotilla_model::EventKind::FILE_RECEIVED) {
             return Ok(None);
         }

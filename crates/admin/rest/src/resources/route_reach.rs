@@ -125,7 +125,8 @@ fn warnings(state: &State, kind: &KindPattern, steps: &[Step], accounts: &[Accou
         }
     }
     warnings.extend(displaced.into_iter().map(|(other, count)| {
-        let (other, plural) = (other.shared_in_words(), if count == 1 { "" } else { "s" });
+        let other = other.shared_in_words();
+        let plural = if count == 1 { "" } else { "s" };
         format!("this route comes first and takes all files of the {other}, for {count} account{plural}")
     }));
     warnings

@@ -59,7 +59,8 @@ pub async fn test_route(
         Some(given) => unsaved(&admin, &state, kind, given)?,
         None => subject.saved(kind.as_ref())?,
     };
-    let (remarks, meets_conditions) = (subject.remarks(&chosen), subject.meets_conditions(&chosen.route));
+    let remarks = subject.remarks(&chosen);
+    let meets_conditions = subject.meets_conditions(&chosen.route);
     let details = subject.for_audit(&chosen);
     let Chosen { kind, route, is_shared, .. } = chosen;
     let order = TestOrder { state, account, route, input };
@@ -72,7 +73,8 @@ pub async fn test_route(
     let mut result = RouteTest { kind, is_shared, ..result };
     result.remarks.extend(remarks);
     if let Some(when) = result.steps.first_mut().filter(|_| !meets_conditions) {
-        (when.outcome, when.detail) = (TestedStepOutcome::NotRun, "the file does not meet the conditions".to_owned());
+        when.outcome = TestedStepOutcome::NotRun;
+        when.detail = "the file does not meet the conditions".to_owned();
     }
     Ok(web::Json(scope.shown(&admin.view().state, result)))
 }
@@ -129,7 +131,8 @@ fn input_of(
 fn decoded(sample: &str) -> Result<Vec<u8>, ApiError> {
     let invalid = |detail: String| ApiError::invalid("sample_base64", detail);
     let contents = STANDARD.decode(sample).map_err(|error| invalid(format!("the sample is not Base64: {error}")))?;
-    let (bytes, bytes_max) = (contents.len(), RouteTestRequest::SAMPLE_BYTES_MAX);
+    let bytes = contents.len();
+    let bytes_max = RouteTestRequest::SAMPLE_BYTES_MAX;
     if bytes > bytes_max {
         return Err(invalid(format!("the sample has {bytes} bytes, but the limit is {bytes_max}"))
             .remedy("use a smaller sample, or a file of the account"));
@@ -193,7 +196,8 @@ impl Subject<'_> {
     }
 
     fn saved(&self, kind: Option<&KindPattern>) -> Result<Chosen, ApiError> {
-        let (state, account) = (self.state, self.account);
+        let state = self.state;
+        let account = self.account;
         let found = match (kind, self.arrival()) {
             (Some(kind), None) => {
                 state.schedule(&(account.clone(), kind.clone())).map(|(_, route)| (kind.as_str(), route))
@@ -220,7 +224,8 @@ impl Subject<'_> {
     }
 
     fn remarks(&self, chosen: &Chosen) -> Vec<String> {
-        let (state, account) = (self.state, self.account);
+        let state = self.state;
+        let account = self.account;
         let Some(arrival) = self.arrival() else { return Vec::new() };
         let mut remarks = Vec::new();
         let taken =

@@ -34,7 +34,8 @@ pub async fn list(
     _: Read,
     query: web::Query<RouteVersionsQuery>,
 ) -> Result<web::Json<Page<RouteVersionView>>, ApiError> {
-    let ((account, kind), state) = (route_of(&query)?, admin.view().state);
+    let (account, kind) = route_of(&query)?;
+    let state = admin.view().state;
     let versions = state.routes.versions_of(account.as_ref(), &kind);
     let mut items: Vec<_> = versions.iter().rev().map(describe).collect();
     if let Some(newest) = items.first_mut() {
@@ -50,7 +51,8 @@ async fn restore(
     query: web::Query<RouteVersionsQuery>,
     IfMatch(expected_version): IfMatch,
 ) -> Result<web::Json<RouteSaved>, ApiError> {
-    let ((account, kind), version) = (route_of(&query)?, version.into_inner());
+    let (account, kind) = route_of(&query)?;
+    let version = version.into_inner();
     let state = admin.fresh_view().await?.state;
     let found = state.routes.versions_of(account.as_ref(), &kind).into_iter().find(|row| row.route.version == version);
     let mut wanted = found.ok_or_else(|| ApiError::not_found(format!("the route has no version {version}")))?;

@@ -73,7 +73,8 @@ fn all(state: &State) -> impl Iterator<Item = (&AccountName, &str, &Arc<Route>)>
 
 /// Returns a page of matching routes and the total number of matches, for the console. The search ignores case.
 pub fn search(admin: &Admin, ReadOf(scope): &ReadOf, part_of_account: &str, mut part: Part) -> Found<RouteView> {
-    let (state, wanted) = (admin.view().state, part_of_account.trim().to_lowercase());
+    let state = admin.view().state;
+    let wanted = part_of_account.trim().to_lowercase();
     if part.sort.is_empty() {
         "account".clone_into(&mut part.sort);
     }
@@ -91,7 +92,8 @@ pub async fn show(
     account: web::Path<String>,
     query: web::Query<RouteQuery>,
 ) -> Result<Versioned<RouteView>, ApiError> {
-    let (account, kind) = (name_in_path(&account)?, kind_of(&query)?);
+    let account = name_in_path(&account)?;
+    let kind = kind_of(&query)?;
     scope.require(&account)?;
     let state = admin.view().state;
     let route = find(&state, &account, &kind)?;
@@ -113,7 +115,8 @@ pub async fn change(
     Precondition(expected_version): Precondition,
     Body(change): Body<RouteChange>,
 ) -> Result<Versioned<Done>, ApiError> {
-    let (account, kind) = (name_in_path(&account)?, kind_of(&query)?);
+    let account = name_in_path(&account)?;
+    let kind = kind_of(&query)?;
     let lane = change.lane.as_deref().map(lane_of).transpose()?;
     let priority = change.priority.map(priority).transpose()?;
     let former = keys_kept(&admin, &change.steps, &account, &kind, expected_version).await?;
@@ -144,7 +147,8 @@ async fn patch(
     IfMatch(expected_version): IfMatch,
     MergePatch(patch): MergePatch<RoutePatch>,
 ) -> Result<Versioned<Done>, ApiError> {
-    let (account, kind) = (name_in_path(&account)?, kind_of(&query)?);
+    let account = name_in_path(&account)?;
+    let kind = kind_of(&query)?;
     let lane = patch.lane.map(|lane| lane.as_deref().map(lane_of).transpose()).transpose()?;
     let priority = patch.priority.map(|value| value.map(priority).transpose()).transpose()?;
     let given = patch.steps.as_deref().unwrap_or_default();
@@ -158,7 +162,8 @@ async fn patch(
     }
     let make = |state: &State| {
         let route = find(state, &account, &kind)?;
-        let (account, kind) = (account.clone(), kind.clone());
+        let account = account.clone();
+        let kind = kind.clone();
         let steps = steps.clone().unwrap_or_else(|| route.steps.clone());
         let lane = lane.clone().unwrap_or_else(|| route.lane.clone());
         let priority = priority.unwrap_or(route.priority);
@@ -192,7 +197,8 @@ pub async fn remove(
     query: web::Query<RouteQuery>,
     IfMatch(expected_version): IfMatch,
 ) -> Result<web::Json<Done>, ApiError> {
-    let (account, kind) = (name_in_path(&account)?, kind_of(&query)?);
+    let account = name_in_path(&account)?;
+    let kind = kind_of(&query)?;
     find(&admin.fresh_view().await?.state, &account, &kind)?;
     // An empty list of steps removes the route.
     let command = Command::Routes(PutKindRoute {
@@ -276,7 +282,9 @@ pub(super) fn put_command(
     wanted: &RouteVersion,
     expected_version: Option<u64>,
 ) -> Command {
-    let (route, groups, accounts) = (Route::clone(&wanted.route), wanted.groups.clone(), wanted.accounts.clone());
+    let route = Route::clone(&wanted.route);
+    let groups = wanted.groups.clone();
+    let accounts = wanted.accounts.clone();
     match account {
         Some(account) => {
             let Route { steps, lane, priority, version: _ } = route;

@@ -48,10 +48,12 @@ pub async fn run(
     Operate(caller): Operate,
     path: web::Path<(String, String)>,
 ) -> Result<web::Json<ScheduleView>, ApiError> {
-    let (account, name) = (name_in_path(&path.0)?, &path.1);
+    let account = name_in_path(&path.0)?;
+    let name = &path.1;
     let missing = || ApiError::not_found(format!("the account {account} has no schedule {name:?}"));
     let kind = KindPattern::parse(&format!("{}{name}", KindPattern::SCHEDULE)).map_err(|_| missing())?;
-    let (key, state) = ((account.clone(), kind.clone()), admin.fresh_view().await?.state);
+    let key = (account.clone(), kind.clone());
+    let state = admin.fresh_view().await?.state;
     if let Some(event) = routes::active_run(&state, &state.schedule(&key).ok_or_else(missing)?.0) {
         let error = ApiError::new(
             Code::WrongState,

@@ -55,7 +55,8 @@ pub async fn confirm(
     Body(confirmation): Body<SecondFactorConfirmation>,
 ) -> Result<web::Json<Done>, ApiError> {
     let name = own(&caller, &name)?;
-    let (state, now_ms) = (admin.fresh_view().await?.state, now_ms());
+    let state = admin.fresh_view().await?.state;
+    let now_ms = now_ms();
     let factor = state.administrators.second_factors().get(&name).ok_or_else(|| {
         ApiError::not_found(format!("{name} has no second factor")).remedy("set one up: POST second-factor")
     })?;

@@ -70,7 +70,8 @@ async fn follow(
     Read(caller): Read,
     query: web::Query<ServerLogStreamQuery>,
 ) -> Result<HttpResponse, ApiError> {
-    let (level, contains) = (query.level.as_deref(), query.contains.as_deref());
+    let level = query.level.as_deref();
+    let contains = query.contains.as_deref();
     let wanted = wanted(&admin, query.node, level, contains, STREAMED_LINES_MAX)?;
     let stream = OpenStream::open(&admin, caller).ok_or_else(|| {
         let detail = format!("{STREAMS_MAX} clients are already streaming changes or logs from this node");

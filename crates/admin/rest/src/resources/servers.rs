@@ -83,7 +83,8 @@ fn members(state: &State) -> impl Iterator<Item = &Member> {
 
 fn leaving(state: &State, node: NodeId) -> Option<LeavingView> {
     let row = state.members.get(&node)?.leaving?;
-    let (contents, events) = (state.contents_in_need_of(node), state.queue.leased_to(node).count() as u64);
+    let contents = state.contents_in_need_of(node);
+    let events = state.queue.leased_to(node).count() as u64;
     Some(LeavingView { since: from_ms(row.since_ms), contents, events })
 }
 
@@ -133,7 +134,8 @@ pub async fn invite(
         );
         return Err(ApiError::invalid("lifetime_s", detail));
     }
-    let (now_ms, state) = (now_ms(), admin.fresh_view().await?.state);
+    let now_ms = now_ms();
+    let state = admin.fresh_view().await?.state;
     let expires_ms = expiry_ms(&state, now_ms, lifetime_s);
     let secrets = admin.parts().secrets.current();
     let is_former = |row: &SecretRotation| row.finished_ms.is_none() && row.fingerprint != secrets.fingerprint();
@@ -324,7 +326,8 @@ async fn import(
 }
 
 fn plan(servers: &[Server], state: &State, remove_missing: bool) -> Result<ServersPlan, ApiError> {
-    let (mut order, mut strangers) = (Vec::new(), Vec::new());
+    let mut order = Vec::new();
+    let mut strangers = Vec::new();
     for server in servers {
         // The URL distinguishes nodes on the same host.
         match members(state).find(|member| member.admin_url.eq_ignore_ascii_case(&server.admin_url)) {

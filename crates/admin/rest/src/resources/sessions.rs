@@ -84,7 +84,9 @@ async fn open_for(
     caller: &Caller,
     latest_end_ms: Option<u64>,
 ) -> Result<HttpResponse, ApiError> {
-    let (now_ms, state, remote) = (now_ms(), admin.view().state, caller.remote.clone());
+    let now_ms = now_ms();
+    let state = admin.view().state;
+    let remote = caller.remote.clone();
     let lifetime =
         Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone())).session_lifetime();
     let id = draw_id(now_ms).map_err(|error| ApiError::internal(error.to_string()))?;
@@ -119,7 +121,9 @@ fn second_factor(
     row: &Administrator,
     code: Option<&str>,
 ) -> Result<Option<FactorProof>, ApiError> {
-    let (state, guard, remote) = (admin.view().state, admin.login_guard(), remote_address(request));
+    let state = admin.view().state;
+    let guard = admin.login_guard();
+    let remote = remote_address(request);
     let Some(factor) = state.administrators.second_factor(&row.name) else { return Ok(None) };
     let Some(code) = code else {
         // The console asks for the code only after the password, so this is the normal first step of a console login.
@@ -179,7 +183,8 @@ fn told(
 
 pub async fn list(admin: web::Data<Admin>, request: HttpRequest, _: Read) -> web::Json<Page<SessionView>> {
     let own = session_of(&admin, &request).map(|opened| opened.cookie.id);
-    let (state, now_ms) = (admin.view().state, now_ms());
+    let state = admin.view().state;
+    let now_ms = now_ms();
     let rows = state.administrators.login_sessions().iter().rev().filter(|(_, session)| session.expires_ms > now_ms);
     let items = rows.map(|(id, session)| describe(*id, session, own)).collect();
     web::Json(Page { items, next_cursor: None })

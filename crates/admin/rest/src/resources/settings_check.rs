@@ -77,7 +77,8 @@ fn check_with(
 
 /// Like [`check`] for a removal, which reads all events, on a blocking thread.
 pub(super) async fn check_removal(admin: &crate::Admin, command: &Command) -> Result<(), ApiError> {
-    let (state, command) = (admin.fresh_view().await?.state, command.clone());
+    let state = admin.fresh_view().await?.state;
+    let command = command.clone();
     actix_web::web::block(move || check(&state, &command))
         .await
         .map_err(|error| ApiError::internal(error.to_string()))?

@@ -69,7 +69,8 @@ async fn show(
     ReadOf(scope): ReadOf,
     kind: web::Path<String>,
 ) -> Result<Versioned<SharedRouteView>, ApiError> {
-    let (kind, state) = (kind_of(&kind)?, admin.view().state);
+    let kind = kind_of(&kind)?;
+    let state = admin.view().state;
     let row = state.routes.shared_routes().get(&kind).filter(|_| is_visible(&state, &scope, &kind));
     let row = row.ok_or_else(|| missing(&kind))?.clone();
     let view = scope.shown(&state, describe(&scope, &kind, &row));
@@ -91,7 +92,8 @@ async fn change(
     Precondition(expected_version): Precondition,
     Body(request): Body<SharedRouteRequest>,
 ) -> Result<Versioned<RouteSaved>, ApiError> {
-    let (kind, state) = (kind_of(&kind)?, admin.fresh_view().await?.state);
+    let kind = kind_of(&kind)?;
+    let state = admin.fresh_view().await?.state;
     let former = state.routes.shared_routes().get(&kind).map(|row| Arc::clone(&row.route)).unwrap_or_default();
     // A concurrent change is reported first, because it may be the reason why a key cannot be kept.
     if let Some(expected) = expected_version.filter(|expected| *expected != former.version) {
@@ -148,7 +150,8 @@ pub(super) async fn save(
 }
 
 fn preview(state: &State, account: Option<AccountName>, kind: &KindPattern, wanted: &RouteVersion) -> RouteSaved {
-    let (shared, steps) = (account.is_none().then_some(kind), &wanted.route.steps);
+    let shared = account.is_none().then_some(kind);
+    let steps = &wanted.route.steps;
     let row = SharedRoute {
         groups: wanted.groups.iter().map(|name| (name.clone(), 0)).collect(),
         accounts: wanted.accounts.iter().cloned().chain(account).map(|name| (name, 0)).collect(),

@@ -36,11 +36,13 @@ pub async fn show(
     scope.require_administers(&name)?;
     let login = query.login.as_deref().map(AccountName::parse).transpose();
     let login = login.map_err(|error| ApiError::invalid("login", error.to_string()))?;
-    let (state, nodes) = (admin.latest_view().await.state, node_addresses(&admin));
+    let state = admin.latest_view().await.state;
+    let nodes = node_addresses(&admin);
     super::accounts::find(&state, &name)?;
     let sheet = partner_sheet(&state, &name, login.as_ref(), &nodes, now_ms());
     let mut sheet = sheet.ok_or_else(|| ApiError::not_found(format!("the account {name} has no such login")))?;
-    let (sections, warnings) = (sheet.sections.len(), sheet.warnings.len());
+    let sections = sheet.sections.len();
+    let warnings = sheet.warnings.len();
     let keys: Vec<_> = sheet.our_keys.iter().filter_map(key_section).collect();
     sheet.sections.extend(keys);
     let acting = state.login(login.as_ref().unwrap_or(&name));

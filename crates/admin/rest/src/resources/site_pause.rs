@@ -58,7 +58,8 @@ async fn change(
     name: &str,
     reason: Option<String>,
 ) -> Result<web::Json<Done>, ApiError> {
-    let (name, state): (IntegrationName, _) = (typed_name(name)?, admin.fresh_view().await?.state);
+    let name: IntegrationName = typed_name(name)?;
+    let state = admin.fresh_view().await?.state;
     if !find(&state, &name)?.is_site_or_as2_partner() {
         return Err(ApiError::new(Code::WrongState, format!("{name} is neither a site nor an AS2 partner")));
     }
@@ -68,7 +69,8 @@ async fn change(
 
 pub(super) fn availability_of(state: &State, name: &IntegrationName) -> Option<SiteAvailabilityView> {
     let site = Some(SiteAvailability::of(state, name, now_ms())).filter(SiteAvailability::is_notable)?;
-    let (pause, line) = (site.pause(), site.line_length());
+    let pause = site.pause();
+    let line = site.line_length();
     Some(SiteAvailabilityView {
         summary: site.summary(),
         paused_since: pause.map(|pause| from_ms(pause.since_ms)),

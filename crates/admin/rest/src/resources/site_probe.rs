@@ -26,13 +26,16 @@ pub(crate) async fn probe(
     name: web::Path<String>,
     Body(request): Body<SiteProbe>,
 ) -> Result<web::Json<SiteHabits>, ApiError> {
-    let (name, state) = (typed_name(&name)?, admin.fresh_view().await?.state);
+    let name = typed_name(&name)?;
+    let state = admin.fresh_view().await?.state;
     if state.integrations.get(&name).is_none_or(|row| row.kind != Integration::SITE) {
         return Err(ApiError::not_found(format!("there is no site {name}")));
     }
-    let (operation, subject) = ("integration.probe".to_owned(), name.to_string());
+    let operation = "integration.probe".to_owned();
+    let subject = name.to_string();
     admin.change(&caller, Command::Audit(RecordOperation { operation, subject, before: None, after: None })).await?;
-    let (node, folder) = (admin.parts().facts.status().node, request.folder.trim_matches('/').to_owned());
+    let node = admin.parts().facts.status().node;
+    let folder = request.folder.trim_matches('/').to_owned();
     match admin.parts().nodes.ask(node, NodeRequest::ProbeSite { name, folder }).await {
         Ok(NodeAnswer::SiteProbed(Ok(habits))) => Ok(web::Json(habits)),
         Ok(NodeAnswer::SiteProbed(Err(reason))) => {

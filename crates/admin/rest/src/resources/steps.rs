@@ -190,7 +190,8 @@ mod tests {
 
     #[test]
     fn a_new_key_takes_precedence_over_keeping_the_old_one() {
-        let (secrets, url) = (secrets(), "https://a.example/");
+        let secrets = secrets();
+        let url = "https://a.example/";
         let former = [read(webhook(url, Some("old"), 5), 0, &[], &secrets).unwrap()];
         let both = WebhookStep { key: Some(Password::new("new")), keep_key: true, ..WebhookStep::new(url) };
         let Sealed(sealed) = key_of(&[read(StepChange::Webhook(both), 0, &former, &secrets).unwrap()], url).unwrap();

@@ -34,7 +34,9 @@ pub(super) fn add(routes: &mut Routes) {
 
 pub async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<SyncStatus> {
     let view = admin.view();
-    let (own, peers, sync) = (admin.parts().facts.status(), admin.parts().facts.peers(), admin.parts().facts.sync());
+    let own = admin.parts().facts.status();
+    let peers = admin.parts().facts.peers();
+    let sync = admin.parts().facts.sync();
     let heard = peers.iter().filter_map(|peer| peer.applied_index).max().unwrap_or(0);
     let committed = own.consensus.committed_index.max(heard);
     let describe = |node: &NodeId| {

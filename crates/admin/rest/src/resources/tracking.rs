@@ -107,7 +107,8 @@ async fn follow(
         ApiError::new(Code::TooManyRequests, "too many clients have streams open on this node")
             .remedy("use another node")
     };
-    let (limit, stream) = (page_size(query.limit)?, OpenStream::open(&admin, caller).ok_or_else(full)?);
+    let limit = page_size(query.limit)?;
+    let stream = OpenStream::open(&admin, caller).ok_or_else(full)?;
     let seen = last_event_id(&request).and_then(|id| id.parse().ok());
     Ok(stream.respond(FeedSource { after: seen.or(query.after), limit }))
 }

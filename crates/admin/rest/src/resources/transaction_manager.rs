@@ -55,7 +55,8 @@ async fn describe(admin: &Admin, state: &State, member: &Member) -> ManagerView 
     }
     match admin.ask(member.id, NodeRequest::Workers).await {
         Ok(NodeAnswer::Workers { workers, busy, is_claiming, is_drained }) => {
-            (view.workers, view.busy) = (Some(workers), Some(busy));
+            view.workers = Some(workers);
+            view.busy = Some(busy);
             view.state = state_of(stopped.is_some() || state.is_isolated(), is_claiming, is_drained);
             let draining = stopped.filter(|_| view.state == ManagerState::Draining);
             view.drains_until = draining.map(|row| from_ms(row.since_ms + patience_ms(state, member)));

@@ -100,7 +100,8 @@ impl TransferFilter {
             (Some(_), None) => return Err(ApiError::invalid("direction", "a direction needs an account")),
         };
         let lower = |text: &Option<String>| folded(text.as_deref().unwrap_or_default().trim());
-        let (contains, sha256) = (lower(&query.contains), lower(&query.sha256));
+        let contains = lower(&query.contains);
+        let sha256 = lower(&query.sha256);
         if !sha256.bytes().all(|byte| byte.is_ascii_hexdigit()) {
             return Err(ApiError::invalid("sha256", "a SHA-256 must consist of hexadecimal digits"));
         }
@@ -123,8 +124,10 @@ impl TransferFilter {
 
     /// The search that continues after the query's cursor.
     pub(super) fn search(&self, order: Order) -> RecordSearch<'_> {
-        let (query, account) = (&self.query, self.query.account.as_deref());
-        let (since_ms, until_ms) = (query.since.map(to_ms), query.until.map(to_ms));
+        let query = &self.query;
+        let account = self.query.account.as_deref();
+        let since_ms = query.since.map(to_ms);
+        let until_ms = query.until.map(to_ms);
         let query = Query { order, after: query.cursor, since_ms, until_ms, hint: self.hint(), owner: None };
         RecordSearch { stream: Stream::Transfers, query, scope: &self.scope, account }
     }

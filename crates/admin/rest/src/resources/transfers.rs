@@ -71,7 +71,8 @@ pub(super) fn page(
     order: Order,
     limit: usize,
 ) -> RecordPage<TransferView> {
-    let (search, mut rows) = (wanted.search(order), PageRows::new(limit));
+    let search = wanted.search(order);
+    let mut rows = PageRows::new(limit);
     let coverage = wanted.find(records, &search, |visible| {
         rows.add(visible.row().id.0, || describe_found(records.state, visible, wanted))
     });
@@ -88,7 +89,8 @@ pub async fn search(
     let state = admin.view().state;
     let wanted = TransferFilter::new(query, scope)?.for_people(&state);
     let found = move |records: Records<'_>| {
-        let (mut rows, mut failed) = (CountedRows::new(part), 0);
+        let mut rows = CountedRows::new(part);
+        let mut failed = 0;
         let search = wanted.search(rows.order());
         let coverage = wanted.find(records, &search, |visible| {
             let row = visible.row();
@@ -116,7 +118,8 @@ pub async fn search_part(
     query: TransferQuery,
     is_oldest_first: bool,
 ) -> Result<RecordPage<TransferView>, ApiError> {
-    let (state, limit) = (admin.view().state, page_size(query.limit)?);
+    let state = admin.view().state;
+    let limit = page_size(query.limit)?;
     let wanted = TransferFilter::new(query, scope)?.for_people(&state);
     let order = if is_oldest_first { Order::OldestFirst } else { Order::NewestFirst };
     let mut part = admin.read_records(state, move |records| page(records, &wanted, order, limit)).await?;
@@ -169,7 +172,9 @@ pub async fn show(
     ReadOf(scope): ReadOf,
     id: web::Path<u64>,
 ) -> Result<web::Json<TransferView>, ApiError> {
-    let (id, state, newest) = (TransferId(*id), admin.view().state, admin.gap_of_newest());
+    let id = TransferId(*id);
+    let state = admin.view().state;
+    let newest = admin.gap_of_newest();
     if let Some(gap) = newest.as_ref().filter(|_| id > state.last_transfer()) {
         return Err(unreadable_record(&format!("transfer {id}"), &gap.detail));
     }
@@ -201,7 +206,8 @@ fn story(records: Records<'_>, id: TransferId, scope: &Scope) -> Result<Transfer
     let (as2_messages, of_as2) = super::receipts::as2_messages(records, id.0, scope);
     let is_cut = has_more_downloads || of_published.resume_after.is_some() || published.len() >= RELATED_MAX;
     [of_published, of_as2].into_iter().for_each(|other| coverage.merge(other));
-    (coverage.begins_ms, coverage.resume_after) = (of_downloads.begins_ms, None);
+    coverage.begins_ms = of_downloads.begins_ms;
+    coverage.resume_after = None;
     coverage.merge(Coverage { resume_after: None, ..of_downloads });
     let query = Query { since_ms: Some(row.stored_ms), ..Query::default() };
     let account =
@@ -279,7 +285,8 @@ fn delivery_counts(row: &Transfer, scope: &Scope) -> BTreeMap<String, u32> {
 }
 
 fn describe_receiver(receiver: &Receiver) -> NameView {
-    let (path, account) = (receiver.path.to_string(), Some(receiver.account.to_string()));
+    let path = receiver.path.to_string();
+    let account = Some(receiver.account.to_string());
     NameView { path, account, site: None, sent_at: Some(from_ms(receiver.at_ms)) }
 }
 

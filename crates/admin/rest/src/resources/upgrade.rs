@@ -26,7 +26,8 @@ async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<UpgradeView> {
 }
 
 fn view(admin: &Admin, state: &State) -> UpgradeView {
-    let (formats, newest) = (state.formats(), Release::newest());
+    let formats = state.formats();
+    let newest = Release::newest();
     let is_finished = formats >= newest;
     let parameters = Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone()));
     let delay = parameters.upgrade_finish_delay().filter(|_| !is_finished);

@@ -61,7 +61,8 @@ pub fn survival(admin: &Admin, statuses: &[NodeStatus], label: impl Fn(NodeId) -
 fn situation(admin: &Admin, statuses: &[NodeStatus]) -> Situation {
     let view = admin.view();
     let own = admin.parts().facts.status();
-    let (state, standings) = (&view.state, super::standings(admin, &view));
+    let state = &view.state;
+    let standings = super::standings(admin, &view);
     let describe = |member: &Member| {
         let status = statuses.iter().find(|status| status.node == member.id);
         // A size of 0 means that the node could not measure its disk.

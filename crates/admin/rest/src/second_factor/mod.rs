@@ -62,7 +62,8 @@ mod tests {
 
     #[test]
     fn codes_match_the_rfc_test_vectors() {
-        let (ada, secrets) = (name("ada"), secrets());
+        let ada = name("ada");
+        let secrets = secrets();
         let sealed = sealed(&ada, &secrets);
         for (time_s, code) in
             [(59, "287082"), (1_111_111_109, "081804"), (1_234_567_890, "005924"), (2_000_000_000, "279037")]
@@ -79,7 +80,9 @@ mod tests {
 
     #[test]
     fn a_secret_is_bound_to_its_row_and_cluster_secret() {
-        let (ada, bob, secrets) = (name("ada"), name("bob"), secrets());
+        let ada = name("ada");
+        let bob = name("bob");
+        let secrets = secrets();
         let sealed = sealed(&ada, &secrets);
         assert_eq!(step_of(&bob, &sealed, "287082", &secrets, 59_000), None);
         assert_eq!(step_of(&ada, &sealed, "287082", &self::secrets(), 59_000), None);
@@ -87,7 +90,8 @@ mod tests {
 
     #[test]
     fn recovery_codes_ignore_case_and_separators() {
-        let (ada, secrets) = (name("ada"), secrets());
+        let ada = name("ada");
+        let secrets = secrets();
         let made = Enrolment::draw(&ada, "flotilla", &secrets).unwrap();
         let factor = SecondFactor {
             secret: made.sealed,
@@ -106,7 +110,8 @@ mod tests {
 
     #[test]
     fn the_otpauth_uri_of_an_enrolment_matches_its_sealed_secret() {
-        let (ada, secrets) = (name("ada"), secrets());
+        let ada = name("ada");
+        let secrets = secrets();
         let made = Enrolment::draw(&ada, "north: harbour", &secrets).unwrap();
         assert!(made.uri.starts_with("otpauth://totp/north%20%20harbour:ada?secret="), "{}", made.uri);
         assert_eq!(made.recovery_codes.len(), 10);

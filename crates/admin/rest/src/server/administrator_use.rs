@@ -31,8 +31,8 @@ impl Admin {
             Credential::Session(_) => "browser session".to_owned(),
             other => other.to_string(),
         };
-        let (admin, used) =
-            (self.clone(), AdministratorUse { at_ms: now_ms(), credential, remote: caller.remote.clone() });
+        let admin = self.clone();
+        let used = AdministratorUse { at_ms: now_ms(), credential, remote: caller.remote.clone() };
         tokio::spawn(async move {
             tokio::time::sleep(DELAY).await;
             let command = Command::Reviews(NoteAdministratorUse { name: name.clone(), used });

@@ -71,7 +71,8 @@ impl Connection {
 struct OwnAddress(IpAddr);
 
 pub(super) fn is_from_own_host(request: &HttpRequest) -> bool {
-    let (own, peer) = (request.conn_data::<OwnAddress>(), request.peer_addr().map(|peer| peer.ip().to_canonical()));
+    let own = request.conn_data::<OwnAddress>();
+    let peer = request.peer_addr().map(|peer| peer.ip().to_canonical());
     peer.is_some_and(|peer| peer.is_loopback() || own.is_some_and(|own| own.0.to_canonical() == peer))
 }
 

@@ -253,6 +253,7 @@ impl Admin {
 
 fn attributed(caller: &Caller, command: &Command) -> Command {
     let origin = Origin { who: caller.name.clone(), remote: caller.remote.clone() };
-    let (credential, command) = (caller.credential.to_string(), EncodedCommand::new(command));
+    let credential = caller.credential.to_string();
+    let command = EncodedCommand::new(command);
     Command::Attributed { origin, credential, command, now_ms: now_ms() }
 }

@@ -43,7 +43,8 @@ pub(crate) fn last_event_id(request: &HttpRequest) -> Option<&str> {
 impl OpenStream {
     /// Returns `None` if all slots are taken.
     pub(crate) fn open(admin: &Admin, caller: Caller) -> Option<Self> {
-        let (slot, now) = (admin.stream_slot()?, Instant::now());
+        let slot = admin.stream_slot()?;
+        let now = Instant::now();
         Some(Self { admin: admin.clone(), caller, ends_at: now + LIFE, sent_at: now, _slot: slot })
     }
 

@@ -81,7 +81,8 @@ impl AdminServer {
         // Request a client certificate only if one is registered, so that browsers do not prompt their users needlessly.
         let is_asked = move || !asking.view().state.administrators.certificates().is_empty();
         let tls = asking_https_server_config(&admin.parts().credentials.0, is_asked)?;
-        let (acceptor, data) = (Acceptor::new(tls, connections_max), web::Data::new(admin.clone()));
+        let acceptor = Acceptor::new(tls, connections_max);
+        let data = web::Data::new(admin.clone());
         let builder = Server::build()
             .workers(WORKERS)
             .max_concurrent_connections(connections_max.div_ceil(WORKERS))
@@ -112,7 +113,8 @@ impl AdminServer {
                 .default_service(web::to(resources::not_found))
                 .into_factory()
                 .map_err(|error: actix_web::Error| error.error_response());
-            let (acceptor, stopping) = (acceptor.clone(), stopping.clone());
+            let acceptor = acceptor.clone();
+            let stopping = stopping.clone();
             let http = HttpService::build()
                 .keep_alive(KEEP_ALIVE)
                 .client_request_timeout(REQUEST_TIMEOUT)

@@ -47,7 +47,8 @@ impl WaitingServer {
         status: watch::Receiver<WaitingStatus>,
     ) -> Result<Self, StartError> {
         let acceptor = Acceptor::new(https_server_config(credentials)?, CONNECTIONS_MAX);
-        let (peers, status) = (web::Data::new(peers), web::Data::new(status));
+        let peers = web::Data::new(peers);
+        let status = web::Data::new(status);
         let service = move || {
             let app = App::new()
                 .app_data(peers.clone())

@@ -106,7 +106,8 @@ mod tests {
     #[test]
     fn pages_neither_repeat_nor_skip_lines() {
         let lines: [(u64, &[u64]); 3] = [(1, &[9, 7, 5, 3, 1]), (2, &[9, 8, 5]), (3, &[6, 5, 2, 1])];
-        let (mut seen, mut cursor): (Vec<(i64, u64)>, Option<Cursor>) = (Vec::new(), None);
+        let mut seen: Vec<(i64, u64)> = Vec::new();
+        let mut cursor: Option<Cursor> = None;
         loop {
             let asked = lines.map(|(node, times)| {
                 let end_us = cursor.map_or(u64::MAX, |cursor| cursor.before_us(NodeId(node)));

@@ -87,12 +87,14 @@ async fn ask_all(admin: &Admin, wanted: &LineFilter, request: impl Fn(NodeId) ->
 }
 
 fn told(asked: Vec<NodeResponse>) -> (Vec<LogSourceView>, Vec<(NodeId, LogLines)>) {
-    let (mut nodes, mut answers) = (Vec::new(), Vec::new());
+    let mut nodes = Vec::new();
+    let mut answers = Vec::new();
     for (node, name, answer) in asked {
         let mut source = LogSourceView { node, name, kept: None, lost: None, oldest_at: None, failure: None };
         match answer {
             Ok(lines) => {
-                (source.kept, source.lost) = (Some(lines.kept), Some(lines.lost));
+                source.kept = Some(lines.kept);
+                source.lost = Some(lines.lost);
                 source.oldest_at = Some(lines.oldest_us).filter(|at_us| *at_us > 0).map(from_us);
                 answers.push((node, lines));
             }

@@ -124,7 +124,8 @@ impl CountedAccounts<'_> {
         let account = self.only.map(AccountName::as_str);
         let query = Query { since_ms: Some(since_ms), until_ms, hint: self.scope.hint(account), ..Query::default() };
         let search = RecordSearch { stream: Stream::Transfers, query, scope: self.scope, account };
-        let (mut counted, mut first_left_out) = (0, None);
+        let mut counted = 0;
+        let mut first_left_out = None;
         let undelivered_kind = transfers::undelivered_kinds(records.state);
         let coverage = records.history.transfers(records.state, &search.query, |row| {
             if !(self.include(records.state, &row.account, row.stored_ms) && is_counted(row)) {
@@ -178,7 +179,8 @@ fn statistics_of(state: &State, counted: CountsByInterval, gaps: Vec<RecordGap>)
     let kept_since = history::coverage_start(state, Stream::Transfers).map(|start| from_ms(start.since_ms));
     let counted_since =
         gaps.iter().filter(|gap| gap.cause == RecordGapCause::Stopped).filter_map(|gap| gap.until).max();
-    let (mut transfers, mut events) = (TransferStatistics::default(), EventCounts::default());
+    let mut transfers = TransferStatistics::default();
+    let mut events = EventCounts::default();
     let items = rows.into_iter().map(|((begin_ms, account), of_row)| {
         transfers += of_row.0;
         add_events(&mut events, &of_row.1);

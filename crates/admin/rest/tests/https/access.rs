@@ -208,7 +208,8 @@ async fn cross_site_requests_are_refused() {
 
 #[actix_web::test]
 async fn the_client_refuses_a_server_of_another_cluster() {
-    let (harness, other) = (Harness::start().await, Harness::start().await);
+    let harness = Harness::start().await;
+    let other = Harness::start().await;
     let tls = flotilla_pki::https_client_config(&other.credentials).unwrap();
     let client = flotilla_client::Client::new(&harness.url(), tls, Login::Local(other.token.clone())).unwrap();
     let error = client.put_account("ann", &AccountChange::default(), None).await.unwrap_err();

@@ -77,7 +77,8 @@ async fn the_dry_run_shows_the_limits_that_the_import_sets() {
     let created = client.import_accounts(&import(&accounts, false)).await.unwrap();
     assert_eq!((planned[0].result, created[0].result), (ImportResult::WouldBeCreated, ImportResult::Created));
     assert_eq!(client.account("ann").await.unwrap().in_force, planned[0].in_force);
-    let (state, passwords) = (harness.log.state(), Passwords::new(Limits::default()).unwrap());
+    let state = harness.log.state();
+    let passwords = Passwords::new(Limits::default()).unwrap();
     for (name, is_right) in [("ann", false), ("bob", true)] {
         let hash = state.partners.accounts().get(&AccountName::parse(name).unwrap()).unwrap().password.hash();
         assert_eq!(passwords.verify(name, hash, PASSWORD).await, Ok(is_right), "{name}");
@@ -92,7 +93,8 @@ async fn the_dry_run_shows_the_limits_that_the_import_sets() {
 #[actix_web::test]
 async fn an_interrupted_import_creates_nothing_and_can_be_repeated() {
     let harness = upgraded().await;
-    let (client, request) = (harness.local(), import(&many(), false));
+    let client = harness.local();
+    let request = import(&many(), false);
     // The node proposes a part up to three times.
     harness.log.trouble_next(&[ProposalFault::AnswerLost; 3]);
     assert_eq!(code(client.import_accounts(&request).await), "unavailable");

@@ -20,8 +20,8 @@ async fn scene() -> Harness {
     let scanner = json!({"urls": ["clamd://127.0.0.1:1"], "service": {"scanner": {}}});
     client.put_integration("clamav", &document(scanner)).await.unwrap();
     for (name, kind) in [("ann-sftp", Integration::SITE), ("ann-pgp", Integration::PGP_KEY)] {
-        let (name, integration) =
-            (name.parse().unwrap(), Integration { kind: kind.to_owned(), ..Integration::default() });
+        let name = name.parse().unwrap();
+        let integration = Integration { kind: kind.to_owned(), ..Integration::default() };
         harness.log.apply(Command::Integrations(PutIntegration {
             name,
             integration,
@@ -37,7 +37,8 @@ async fn a_setting_is_stored_and_inherited_as_the_table_declares() {
     let harness = scene().await;
     let client = harness.local();
     for setting in ALL {
-        let (name, value) = (setting.name, setting.kind.parse(setting.example).unwrap());
+        let name = setting.name;
+        let value = setting.kind.parse(setting.example).unwrap();
         let change = json!({name: value});
         if setting.accounts {
             client.put_account("ann", &document(change.clone()), None).await.unwrap();
@@ -62,7 +63,8 @@ async fn a_patch_with_null_removes_only_nullable_settings() {
     let harness = scene().await;
     let client = harness.local();
     for setting in AccountChange::settings() {
-        let (name, value) = (setting.name, setting.kind.parse(setting.example).unwrap());
+        let name = setting.name;
+        let value = setting.kind.parse(setting.example).unwrap();
         client.put_account("ann", &document(json!({name: value})), None).await.unwrap();
         let request = harness.raw().patch(format!("{}{BASE_PATH}/accounts/ann", harness.url()));
         let request = request.bearer_auth(harness.token.expose()).header("content-type", MERGE_PATCH);

@@ -129,7 +129,8 @@ async fn an_expired_token_is_refused_before_its_row_is_removed() {
 #[actix_web::test]
 async fn only_the_local_token_can_create_tokens_for_others() {
     let harness = Harness::start().await;
-    let (local, root) = (harness.local(), harness.with_password("root", PASSWORD));
+    let local = harness.local();
+    let root = harness.with_password("root", PASSWORD);
     let error = local.create_api_token(&request("x", Auditor)).await.unwrap_err();
     assert_eq!(error.problem().unwrap().field.as_deref(), Some("owner"));
     let for_other = |owner: &str| ApiTokenRequest { owner: Some(owner.to_owned()), ..request("x", Auditor) };

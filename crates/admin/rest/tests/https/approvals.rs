@@ -29,7 +29,8 @@ async fn two_administrators() -> (Harness, Client, Client) {
 async fn with_two_administrators(harness: Harness) -> (Harness, Client, Client) {
     let bob = document(json!({"password": PASSWORD, "role": "administrator"}));
     harness.local().put_administrator("bob", &bob).await.unwrap();
-    let (root, bob) = (harness.with_password("root", PASSWORD), harness.with_password("bob", PASSWORD));
+    let root = harness.with_password("root", PASSWORD);
+    let bob = harness.with_password("bob", PASSWORD);
     (harness, root, bob)
 }
 
@@ -103,7 +104,8 @@ async fn switching_on_names_older_credentials_and_a_given_password_counts_until_
     }
 
     let request = held(root.set_parameter("Files.replicas", Some("1"), None).await);
-    let (given, own) = (harness.with_password("cy", PASSWORD), harness.with_password("cy", "a password of my own"));
+    let given = harness.with_password("cy", PASSWORD);
+    let own = harness.with_password("cy", "a password of my own");
     assert_eq!(code(given.approve(request).await), "forbidden");
     given.put_administrator("cy", &document(json!({"password": "a password of my own"}))).await.unwrap();
     // Otherwise root could do this, and cy would never notice.
@@ -118,7 +120,8 @@ async fn the_parameters_that_open_accounts_wait_as_a_change_of_accounts() {
     let harness = upgraded().await;
     let state = harness.log.state();
     let opens_accounts = |name: &&str| {
-        let (name, changed_by) = ((*name).to_owned(), String::new());
+        let name = (*name).to_owned();
+        let changed_by = String::new();
         let set = Command::set_parameter(
             ParameterChange { name, node: None, value: None, expected_version: None },
             changed_by,
@@ -164,7 +167,8 @@ async fn secrets_leave_the_cluster_only_after_an_approval() {
     let (harness, root, bob) = two_administrators().await;
     crate::permits::give_file_right(&harness, "root").await;
     switch_on(&root).await;
-    let (wanted, join) = (token("ci", "root", AdministratorRole::Auditor), document(json!({})));
+    let wanted = token("ci", "root", AdministratorRole::Auditor);
+    let join = document(json!({}));
     let requests = [
         held(root.export_secret().await),
         held(root.begin_backup().await),
@@ -201,9 +205,10 @@ async fn a_delegate_sees_and_withdraws_only_their_own_requests() {
     let dora = document(json!({"password": PASSWORD, "role": "delegate", "accounts": ["ann"]}));
     root.put_administrator("dora", &dora).await.unwrap();
     switch_on(&root).await;
-    let (dora, change) =
-        (harness.with_password("dora", PASSWORD), document(json!({"password": "another long password"})));
-    let (own, other) = (held(dora.put_account("ann", &change, None).await), held(root.export_secret().await));
+    let dora = harness.with_password("dora", PASSWORD);
+    let change = document(json!({"password": "another long password"}));
+    let own = held(dora.put_account("ann", &change, None).await);
+    let other = held(root.export_secret().await);
     let listed = dora.approvals(&ApprovalsQuery { all: true }).await.unwrap().items;
     assert_eq!(listed.iter().map(|row| row.id).collect::<Vec<_>>(), [own]);
     assert_eq!([code(dora.approval(other).await), code(dora.withdraw(other).await)], ["not-found", "not-found"]);

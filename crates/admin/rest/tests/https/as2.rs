@@ -86,7 +86,8 @@ async fn the_key_of_an_identity_is_never_shown_replaced_or_removed_while_in_use(
 
     let audit = json!(client.audit_log(&Default::default()).await.unwrap()).to_string();
     assert!(audit.contains(&fingerprint(&client, "shop").await) && audit.contains("SHOP"), "{audit}");
-    let (all, sheet) = (client.integrations().await.unwrap(), client.as2_sheet("shop").await.unwrap());
+    let all = client.integrations().await.unwrap();
+    let sheet = client.as2_sheet("shop").await.unwrap();
     let export = client.export_configuration().await.unwrap().text;
     let row = harness.log.state().integrations.values().map(|row| row.settings.clone()).collect::<String>();
     for shown in [audit, json!(all).to_string(), json!(sheet).to_string(), export, row] {
@@ -128,7 +129,8 @@ async fn the_sheet_has_both_directions_and_every_identity() {
 async fn a_new_certificate_waits_for_approval_like_an_ssh_key_and_shows_its_fingerprint() {
     let (harness, client) = with_partner().await;
     client.put_administrator("bob", &document(json!({"password": PASSWORD, "role": "administrator"}))).await.unwrap();
-    let (root, bob) = (harness.with_password("root", PASSWORD), harness.with_password("bob", PASSWORD));
+    let root = harness.with_password("root", PASSWORD);
+    let bob = harness.with_password("bob", PASSWORD);
     let policy: FourEyesChange = document(json!({"enabled": true, "kinds": [ChangeKind::Accounts]}));
     root.put_four_eyes(&policy).await.unwrap();
     let change = document(json!({"service": {"as2-partner": {"certificates": format!("{ALICE}{CAROL}")}}}));
@@ -186,7 +188,8 @@ async fn a_risky_cipher_is_saved_with_a_warning() {
     let text = client.export_configuration().await.unwrap().text;
     let risky = "[as2_partners.shop]\ncipher = \"aes-128-gcm\"\nunsigned_receipt = true";
     let report = client.apply_configuration(&request(&text.replace("[as2_partners.shop]", risky))).await.unwrap();
-    let (view, sheet) = (client.integration("shop").await.unwrap(), client.as2_sheet("shop").await.unwrap());
+    let view = client.integration("shop").await.unwrap();
+    let sheet = client.as2_sheet("shop").await.unwrap();
     for warnings in [report.warnings, view.warnings, sheet.warnings] {
         assert!(warnings.iter().any(|text| text.contains("without decrypting it")), "{warnings:?}");
     }

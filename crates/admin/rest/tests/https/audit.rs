@@ -39,7 +39,8 @@ async fn only_successful_changes_are_audited() {
 #[actix_web::test]
 async fn audit_rows_can_be_filtered_and_paginated() {
     let harness = Harness::start().await;
-    let (root, local) = (harness.with_password("root", PASSWORD), harness.local());
+    let root = harness.with_password("root", PASSWORD);
+    let local = harness.local();
     for value in ["1", "2", "3"] {
         root.set_parameter(RETRIES, Some(value), None).await.unwrap();
     }
@@ -147,7 +148,8 @@ async fn the_log_is_exported_oldest_first_with_an_intact_hash_chain() {
     assert!(rows(Some(5)).await.is_empty());
 
     let broken = |change: fn(&mut Vec<AuditView>)| {
-        let (mut rows, mut check) = (all.clone(), ChainCheck::default());
+        let mut rows = all.clone();
+        let mut check = ChainCheck::default();
         change(&mut rows);
         rows.iter().try_for_each(|row| row.follow(&mut check)).unwrap_err()
     };

@@ -17,7 +17,8 @@ fn finish_upgrade(harness: &Harness) {
 #[actix_web::test]
 async fn an_administrator_replaces_the_key_and_an_auditor_reads_it() {
     let harness = Harness::start().await;
-    let (client, auditor) = (harness.local(), harness.with_password("auditor", PASSWORD));
+    let client = harness.local();
+    let auditor = harness.with_password("auditor", PASSWORD);
     finish_upgrade(&harness);
     assert_eq!(code(auditor.replace_audit_key().await), "forbidden");
     let key = client.replace_audit_key().await.unwrap();

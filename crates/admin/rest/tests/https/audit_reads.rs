@@ -83,7 +83,8 @@ fn reads(harness: &Harness) -> Vec<String> {
 #[actix_web::test]
 async fn reading_data_is_recorded_with_every_kind_of_login() {
     let harness = with_data().await;
-    let (name, role) = ("ci".to_owned(), AdministratorRole::Auditor);
+    let name = "ci".to_owned();
+    let role = AdministratorRole::Auditor;
     let request = ApiTokenRequest { name, role, lifetime_s: None, description: None, owner: None };
     let token = harness.with_password("root", PASSWORD).create_api_token(&request).await.unwrap().token;
     let browser = Browser::of(&harness, "root").await;

@@ -173,7 +173,8 @@ async fn a_delegate_cannot_reach_beyond_their_groups() {
     assert_eq!(code(uwe.put_group("corp", &document(json!({})), None).await), "forbidden");
 
     // The logs keep the rows of a removed account under its name.
-    let (account, path) = (AccountName::parse("bob").unwrap(), FilePath::parse("a.txt").unwrap());
+    let account = AccountName::parse("bob").unwrap();
+    let path = FilePath::parse("a.txt").unwrap();
     harness.log.apply(Command::Files(RemoveFile { account, path, expected: None }));
     root.discard_events(&[2]).await.unwrap();
     root.delete_account("bob").await.unwrap();

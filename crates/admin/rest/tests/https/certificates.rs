@@ -56,7 +56,8 @@ async fn an_alias_is_switched_only_if_every_node_has_a_usable_certificate() {
     let harness = Harness::start().await;
     start_first(&harness);
     let client = harness.with_password("root", PASSWORD);
-    let (ca, foreign) = (authority("cluster"), authority("foreign"));
+    let ca = authority("cluster");
+    let foreign = authority("foreign");
     client.import_authorities(&ca.certificate_pem()).await.unwrap();
     let first = record(&issue(&ca, "mesh", Some(1), 30 * DAY), Some(&ca));
     report(&harness, 1, vec![first]);
@@ -126,7 +127,8 @@ async fn a_switch_that_would_lock_people_out_is_refused() {
     let harness = Harness::start().await;
     start_first(&harness);
     let client = harness.with_password("root", PASSWORD);
-    let (ca, public) = (authority("cluster"), authority("public"));
+    let ca = authority("cluster");
+    let public = authority("public");
     client.import_authorities(&ca.certificate_pem()).await.unwrap();
     let ecdsa = KeyAlgorithm::default();
     for node in 1..=2 {
@@ -184,7 +186,8 @@ async fn a_certificate_in_use_is_revoked_only_by_force() {
     let client = harness.with_password("root", PASSWORD);
     let ca = authority("cluster");
     client.import_authorities(&ca.certificate_pem()).await.unwrap();
-    let (used, spare) = (issue(&ca, "flotilla-cluster", Some(1), DAY), issue(&ca, "spare", Some(1), DAY));
+    let used = issue(&ca, "flotilla-cluster", Some(1), DAY);
+    let spare = issue(&ca, "spare", Some(1), DAY);
     report(&harness, 1, vec![record(&used, Some(&ca)), record(&spare, Some(&ca))]);
     let by_alias = |alias: &str, force| RevokeCertificate {
         node: Some(NodeId(1)),
@@ -240,7 +243,8 @@ async fn a_ca_with_unexpired_certificates_is_removed_only_by_force() {
 #[actix_web::test]
 async fn node_operations_are_forwarded_and_require_an_administrator() {
     let harness = Harness::start().await;
-    let (root, auditor) = (harness.with_password("root", PASSWORD), harness.with_password("auditor", PASSWORD));
+    let root = harness.with_password("root", PASSWORD);
+    let auditor = harness.with_password("auditor", PASSWORD);
     let node = Some(NodeId(2));
     let generate = GenerateCertificate { alias: "mesh".to_owned(), node, ..Default::default() };
     assert_eq!(code(root.generate_certificate(&generate).await), "unavailable", "the node is not reached");
@@ -256,7 +260,8 @@ async fn node_operations_are_forwarded_and_require_an_administrator() {
 #[actix_web::test]
 async fn a_node_operation_is_audited_before_it_runs() {
     let harness = Harness::start().await;
-    let (root, node) = (harness.with_password("root", PASSWORD), NodeId(2));
+    let root = harness.with_password("root", PASSWORD);
+    let node = NodeId(2);
     let generate = GenerateCertificate { alias: "mesh".to_owned(), node: Some(node), ..Default::default() };
     let export = ExportCertificate::default();
     let ask = async || {

@@ -34,7 +34,8 @@ impl Events {
     async fn next(&mut self) -> Option<(String, Change)> {
         loop {
             if let Some((event, rest)) = self.text.split_once("\n\n") {
-                let (event, rest) = (event.to_owned(), rest.to_owned());
+                let event = event.to_owned();
+                let rest = rest.to_owned();
                 self.text = rest;
                 let field = |name: &str| event.lines().find_map(|line| line.strip_prefix(name)).map(str::to_owned);
                 if let (Some(name), Some(data)) = (field("event: "), field("data: ")) {
@@ -106,7 +107,8 @@ async fn a_subscriber_is_told_which_resources_to_reload() {
 #[actix_web::test]
 async fn a_stream_ends_when_the_caller_loses_read_access() {
     let harness = Harness::start().await;
-    let (revoked, ended) = (token(&harness, "one", "auditor").await, token(&harness, "two", "operator").await);
+    let revoked = token(&harness, "one", "auditor").await;
+    let ended = token(&harness, "two", "operator").await;
     let mut by_revoked = Events::follow(&harness, &revoked, None).await;
     let mut by_ended = Events::follow(&harness, &ended, None).await;
     by_revoked.next().await.unwrap();

@@ -27,7 +27,8 @@ async fn with_ann_and_bob() -> Harness {
 
 /// Stores a route of ann unchecked, as an earlier release did.
 fn store(harness: &Harness, steps: Vec<Step>) {
-    let (account, kind) = ("ann".parse().unwrap(), KindPattern::parse("file.received").unwrap());
+    let account = "ann".parse().unwrap();
+    let kind = KindPattern::parse("file.received").unwrap();
     harness.log.apply(Command::Routes(PutKindRoute {
         account,
         kind,
@@ -50,8 +51,8 @@ async fn every_way_to_save_refuses_a_variable_of_another_product() {
     let step = json!({"type": "publish", "account": "bob", "folder": "%DATE%"});
     let rights = json!({"is_keys_only": true, "rights": [{"folder": "%DATE%", "rights": []}]});
     let site = json!({"urls": ["sftp://127.0.0.1:1/%DATE%"], "service": {"site": {"user": "us"}}, "password": "hush"});
-    let (shared, expectation) =
-        (json!({"accounts": ["ann"], "steps": [step]}), json!({"by": "06:00", "folder": "%DATE%"}));
+    let shared = json!({"accounts": ["ann"], "steps": [step]});
+    let expectation = json!({"by": "06:00", "folder": "%DATE%"});
     let import = json!({"accounts": [{"name": "cy", "settings": rights}]});
     let mut refusals = vec![
         refusal(client.put_route("ann", None, &route(std::slice::from_ref(&step)), None).await),

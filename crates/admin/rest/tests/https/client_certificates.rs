@@ -104,7 +104,8 @@ async fn a_certificate_stops_working_when_it_expires_or_its_owner_is_removed() {
         Some(second)
     };
     let second = wait_for("a certificate is added before it expires", add_short_lived).await;
-    let (of_auditor, short) = (client(&harness, &first), client(&harness, &second));
+    let of_auditor = client(&harness, &first);
+    let short = client(&harness, &second);
     of_auditor.cluster().await.unwrap();
     root.delete_administrator("auditor").await.unwrap();
     assert_eq!(code(of_auditor.cluster().await), "bad-credentials");

@@ -56,7 +56,8 @@ async fn a_file_is_exported_as_it_was_applied_and_a_second_apply_changes_nothing
 #[actix_web::test]
 async fn a_dry_run_shows_old_and_new_values() {
     let harness = configured().await;
-    let (client, index) = (harness.local(), harness.log.index());
+    let client = harness.local();
+    let index = harness.log.index();
     let text = GOLDEN.replace("= 500", "= \"${value:FILES}\"").replace("\nsite = \"ann-sftp\"", "");
     let dry = document(json!({"text": text, "values": {"FILES": "9"}, "dry_run": true}));
     let report = client.apply_configuration(&dry).await.unwrap();
@@ -71,7 +72,8 @@ async fn a_dry_run_shows_old_and_new_values() {
 #[actix_web::test]
 async fn all_errors_come_at_once_with_line_and_key() {
     let harness = upgraded().await;
-    let (client, index) = (harness.local(), harness.log.index());
+    let client = harness.local();
+    let index = harness.log.index();
     let text = r#"version = 1
 [sites.far]
 urls = ["sftp://${value:HOST}"]

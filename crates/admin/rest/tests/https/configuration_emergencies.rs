@@ -38,7 +38,8 @@ async fn a_file_stops_at_each_emergency_until_its_item_is_allowed() {
     root.put_integration("ann-sftp", &document(site)).await.unwrap();
     root.export_configuration().await.unwrap();
 
-    let (file, index) = (with_secrets(&format!("{GOLDEN}\n[groups.new]\n"), PASSWORD), harness.log.index());
+    let file = with_secrets(&format!("{GOLDEN}\n[groups.new]\n"), PASSWORD);
+    let index = harness.log.index();
     let refusal = root.apply_configuration(&file).await.unwrap_err();
     assert_eq!(
         refusal.problem().map(|problem| (problem.status, problem.code.as_str())),
@@ -116,7 +117,8 @@ async fn an_emergency_while_a_file_waits_for_approval_is_not_undone() {
 }
 
 fn as_partner(harness: &Harness, change: SshAccessChange) {
-    let (origin, now_ms) = (Origin { who: "partner bob".to_owned(), remote: String::new() }, flotilla_clock::now_ms());
+    let origin = Origin { who: "partner bob".to_owned(), remote: String::new() };
+    let now_ms = flotilla_clock::now_ms();
     let command =
         EncodedCommand::new(&Command::Partners(ChangeSshAccess { account: "bob".parse().unwrap(), change, now_ms }));
     harness.log.apply(Command::Attributed { origin, credential: "session".to_owned(), command, now_ms });

@@ -165,7 +165,8 @@ async fn typed_values_are_read_and_a_relative_expiry_is_never_extended() {
              [expectations.typed.e]\nby = '06:00'\nwarn_before_s = '30m'\nmin_bytes = '10 kB'"
         );
         let report = client.apply_configuration(&request(&text)).await.unwrap();
-        let (group, account) = (client.group("g").await.unwrap(), client.account("typed").await.unwrap());
+        let group = client.group("g").await.unwrap();
+        let account = client.account("typed").await.unwrap();
         (report, [group.expires_at, account.expires_at, client.ssh_keys("typed").await.unwrap()[0].expires_at])
     };
     let (report, first) = apply("'30d'").await;

@@ -36,7 +36,8 @@ fn key_table(name: &str, armored: &str) -> String {
 #[actix_web::test]
 async fn mail_servers_and_scanners_are_applied_exported_and_pruned() {
     let harness = upgraded().await;
-    let (client, text) = (harness.local(), format!("version = 1\n{SERVERS}{ACCOUNT}"));
+    let client = harness.local();
+    let text = format!("version = 1\n{SERVERS}{ACCOUNT}");
     let report = client.apply_configuration(&with_secrets(&text, PASSWORD)).await.unwrap();
     assert!(report.changes.len() == 3 && !json!(report).to_string().contains(PASSWORD), "{report:?}");
     assert!(client.integration("relay").await.unwrap().has_secret);

@@ -71,7 +71,8 @@ async fn the_served_operations_match_the_described_ones() {
             .collect();
         for method in METHODS {
             let answer = request(&harness, &method, path).bearer_auth(harness.token.expose()).send().await.unwrap();
-            let (status, allowed) = (answer.status(), answer.headers().get("allow").cloned());
+            let status = answer.status();
+            let allowed = answer.headers().get("allow").cloned();
             // A stream never ends, so its body is not read.
             let is_stream = answer.headers().get("content-type").is_some_and(|value| value == "text/event-stream");
             let body = if is_stream { Vec::new() } else { answer.bytes().await.unwrap().to_vec() };
@@ -270,7 +271,8 @@ async fn the_description_is_complete() {
     let document = document(&harness).await;
     assert_eq!(document["openapi"], "3.1.0");
     let tags: Vec<&str> = document["tags"].as_array().unwrap().iter().filter_map(|tag| tag["name"].as_str()).collect();
-    let (mut ids, mut used) = (BTreeSet::new(), BTreeSet::new());
+    let mut ids = BTreeSet::new();
+    let mut used = BTreeSet::new();
     for (path, method, described) in operations(&document) {
         let id = described["operationId"].as_str().unwrap();
         assert!(!id.is_empty() && ids.insert(id.to_owned()), "{method} {path} has no id of its own: {id:?}");

@@ -52,7 +52,8 @@ async fn a_dry_run_describes_each_step_and_predicts_failures() {
         vec![Step::CHECKSUM, Step::Publish { account: bob, folder: "in".to_owned(), replaces: false }],
     );
     let transfer = store(&harness.log, "a.csv", 1);
-    let (index, events) = (harness.log.index(), harness.log.state().queue.events().len());
+    let index = harness.log.index();
+    let events = harness.log.state().queue.events().len();
     let found = client.dry_run_route("ann", &on(transfer)).await.unwrap();
     let does: Vec<_> = found.steps.iter().map(|step| step.does.as_str()).collect();
     assert!(does[0].starts_with("reports the SHA-256") && does[1] == "gives the file to bob as in/a.csv", "{does:?}");
@@ -91,7 +92,8 @@ async fn an_operator_can_resubmit_a_transfer() {
     let harness = Harness::start().await;
     add_account(&harness.log, "ann");
     let transfer = store(&harness.log, "a.csv", 1);
-    let (auditor, operator) = (harness.with_password("auditor", PASSWORD), harness.with_password("operator", PASSWORD));
+    let auditor = harness.with_password("auditor", PASSWORD);
+    let operator = harness.with_password("operator", PASSWORD);
     assert_eq!(
         code(auditor.resubmit_transfer(transfer.0, &flotilla_api::ResubmissionQuery::default()).await),
         "forbidden"
@@ -115,7 +117,8 @@ async fn an_operator_can_resubmit_a_transfer() {
 #[actix_web::test]
 async fn a_disabled_administrator_gets_the_same_response_as_an_unknown_one() {
     let harness = Harness::start().await;
-    let (chief, operator) = (harness.local(), harness.with_password("operator", PASSWORD));
+    let chief = harness.local();
+    let operator = harness.with_password("operator", PASSWORD);
     operator.cluster().await.unwrap();
     assert_eq!(code(operator.set_administrator_enabled("auditor", false).await), "forbidden");
     chief.set_administrator_enabled("operator", false).await.unwrap();

@@ -70,7 +70,8 @@ async fn an_event_can_be_cancelled_unless_its_outcome_is_unknown() {
 #[actix_web::test]
 async fn retrying_with_other_steps_requires_an_administrator() {
     let harness = three_dead_letters().await;
-    let (operator, root) = (harness.with_password("operator", PASSWORD), harness.with_password("root", PASSWORD));
+    let operator = harness.with_password("operator", PASSWORD);
+    let root = harness.with_password("root", PASSWORD);
     let steps = || Some(vec![another_webhook()]);
     assert_eq!(code(operator.retry_events(&[1], steps()).await), "forbidden");
     assert_eq!(code(root.retry_events(&[1], Some(vec![])).await), "invalid-value");
@@ -95,7 +96,8 @@ async fn retrying_with_other_steps_requires_an_administrator() {
 #[actix_web::test]
 async fn unknown_outcomes_are_resolved_in_bulk() {
     let harness = three_dead_letters().await;
-    let (log, client) = (&harness.log, harness.local());
+    let log = &harness.log;
+    let client = harness.local();
     publish(log, "ann", vec![event("x")], 0);
     complete(log, claim(log, 10), WorkEnd::OutcomeUnknown { step: 0, reason: "cut".to_owned() });
     let changed = client.resolve_events(&[4, 1], Resolution::Happened).await.unwrap();
@@ -113,7 +115,8 @@ async fn unknown_outcomes_are_resolved_in_bulk() {
 #[actix_web::test]
 async fn the_number_of_events_per_request_is_limited() {
     let harness = Harness::start().await;
-    let (log, client) = (&harness.log, harness.local());
+    let log = &harness.log;
+    let client = harness.local();
     add_publisher(log, "ann", None);
     publish(log, "ann", vec![event("x"); 1024], 0);
     complete(log, claim(log, 1024), failed("gone"));

@@ -120,7 +120,8 @@ async fn pages_from_an_index_are_contiguous() {
             }
             _ => {}
         }
-        let (mut query, mut pages) = (EventQuery::default(), Vec::new());
+        let mut query = EventQuery::default();
+        let mut pages = Vec::new();
         (query.state, query.limit) = (Some(state.to_owned()), Some(2));
         loop {
             let page = harness.local().events(&query).await.unwrap();

@@ -64,7 +64,8 @@ async fn expectations_are_set_judged_paged_and_removed() {
 #[actix_web::test]
 async fn lists_refuse_unknown_accounts_and_groups() {
     let (harness, dora) = scene().await;
-    let (client, nobody) = (harness.local(), || Some("nobody".to_owned()));
+    let client = harness.local();
+    let nobody = || Some("nobody".to_owned());
     for (account, group) in [(nobody(), None), (None, nobody())] {
         let query = DeadlinesQuery { account: account.clone(), group: group.clone(), ..Default::default() };
         assert_eq!(code(client.deadlines(&query).await), "not-found");

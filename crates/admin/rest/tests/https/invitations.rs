@@ -45,8 +45,10 @@ async fn recipients(client: &Client) -> Vec<String> {
 
 /// The invited person sets a password and gives an OpenPGP key.
 fn accept(harness: &Harness, id: u64) {
-    let (grant, session, secret_hash, now_ms) =
-        (GrantId(id), LoginSessionId(1), Sha256([1; 32]), flotilla_clock::now_ms());
+    let grant = GrantId(id);
+    let session = LoginSessionId(1);
+    let secret_hash = Sha256([1; 32]);
+    let now_ms = flotilla_clock::now_ms();
     harness.log.apply(Command::from(flotilla_model::NoteGrantMail {
         id: grant,
         note: GrantMailNote::Secret(secret_hash),
@@ -68,7 +70,8 @@ async fn a_file_invites_after_one_approval_and_only_once() {
     let harness = on_time().await;
     let bob = document(json!({"password": PASSWORD, "role": "administrator"}));
     harness.local().put_administrator("bob", &bob).await.unwrap();
-    let (root, bob) = (harness.with_password("root", PASSWORD), harness.with_password("bob", PASSWORD));
+    let root = harness.with_password("root", PASSWORD);
+    let bob = harness.with_password("bob", PASSWORD);
     assert!(format!("{:?}", root.apply_configuration(&file(PARTNER)).await).contains("Mail.server"));
     root.apply_configuration(&file(MAIL)).await.unwrap();
     root.put_four_eyes(&FourEyesChange { enabled: true, kinds: None, lifetime_s: None }).await.unwrap();

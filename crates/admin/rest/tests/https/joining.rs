@@ -40,7 +40,8 @@ async fn a_token_admits_one_node_and_delivers_the_secret() {
     let harness = Harness::start().await;
     let token = token(&harness).await;
     assert!(harness.log.state().members.join_tokens().get(&token.secret.hash()).is_some(), "only the hash is kept");
-    let (client, ca) = (newcomer(&harness, &token), authority("node-3"));
+    let client = newcomer(&harness, &token);
+    let ca = authority("node-3");
     let answer = client.join(&request(&token, "node-3", &ca)).await.unwrap();
     assert_eq!((answer.node, answer.again), (NodeId(3), false));
     assert_eq!(answer.cluster_id, format!("{:032x}", 0xabc));
@@ -76,8 +77,10 @@ async fn a_full_member_needs_a_zone_once_all_others_have_one() {
     for (node, zone) in [(1, "east"), (2, "west")] {
         crate::member_zone::set(&harness, node, Some(zone)).await.unwrap();
     }
-    let (first, second) = (token(&harness).await, token(&harness).await);
-    let (client, plain) = (newcomer(&harness, &first), request(&first, "node-3", &authority("node-3")));
+    let first = token(&harness).await;
+    let second = token(&harness).await;
+    let client = newcomer(&harness, &first);
+    let plain = request(&first, "node-3", &authority("node-3"));
     let in_zone = |zone: &str| JoinRequest { zone: Some(zone.to_owned()), ..plain.clone() };
     let refusal = client.join(&plain).await.unwrap_err().to_string();
     assert!(refusal.contains("--zone") && refusal.contains("east, west"), "{refusal}");
@@ -101,7 +104,8 @@ async fn a_full_member_needs_a_zone_once_all_others_have_one() {
 async fn a_used_token_is_valid_only_until_its_node_has_started() {
     let harness = Harness::start().await;
     let token = token(&harness).await;
-    let (client, ca) = (newcomer(&harness, &token), authority("node-3"));
+    let client = newcomer(&harness, &token);
+    let ca = authority("node-3");
     let request = request(&token, "node-3", &ca);
     client.join(&request).await.unwrap();
     assert!(client.join(&request).await.unwrap().again);
@@ -144,7 +148,8 @@ async fn a_used_token_still_expires() {
 #[actix_web::test]
 async fn a_permission_from_the_previous_secret_does_not_reveal_the_new_one() {
     let harness = Harness::start().await;
-    let (now_ms, plain) = (flotilla_api::to_ms(jiff::Timestamp::now()), token(&harness).await);
+    let now_ms = flotilla_api::to_ms(jiff::Timestamp::now());
+    let plain = token(&harness).await;
     let by_hand = JoinToken { secret: TokenSecret::by_hand(&harness.secret, "node-4"), ..plain.clone() };
     harness.local().invite_server("node-4", None).await.unwrap();
     harness.log.apply(Command::Tick { now_ms: now_ms + 10_000 });
@@ -176,7 +181,8 @@ async fn unknown_and_expired_tokens_are_refused_without_a_log_entry() {
     let expired = JoinToken::generate(good.expires_at, good.authority).unwrap();
     harness.log.apply(made(&expired.secret, 1, 1));
     let client = newcomer(&harness, &good);
-    let (digest, ca) = (harness.log.state().digest(), authority("node-3"));
+    let digest = harness.log.state().digest();
+    let ca = authority("node-3");
     for token in [foreign, expired] {
         assert_eq!(code(client.join(&request(&token, "node-3", &ca)).await), "join-token-refused");
     }
@@ -188,7 +194,8 @@ async fn unknown_and_expired_tokens_are_refused_without_a_log_entry() {
 async fn every_field_of_a_join_request_is_validated() {
     let harness = Harness::start().await;
     let token = token(&harness).await;
-    let (client, ca) = (newcomer(&harness, &token), authority("node-3"));
+    let client = newcomer(&harness, &token);
+    let ca = authority("node-3");
     let good = request(&token, "node-3", &ca);
     let two = format!("{}{}", ca.certificate_pem(), authority("other").certificate_pem());
     let cases = [
@@ -214,7 +221,8 @@ async fn a_flood_of_guesses_is_rate_limited() {
     let good = token(&harness).await;
     let client = newcomer(&harness, &good);
     let guess = JoinToken::generate(good.expires_at, good.authority).unwrap();
-    let (body, mut codes) = (request(&guess, "node-3", &authority("node-3")), Vec::new());
+    let body = request(&guess, "node-3", &authority("node-3"));
+    let mut codes = Vec::new();
     for _ in 0..60 {
         codes.push(code(client.join(&body).await));
     }
@@ -225,7 +233,8 @@ async fn a_flood_of_guesses_is_rate_limited() {
 
 #[actix_web::test]
 async fn a_token_does_not_work_with_another_cluster() {
-    let (harness, other) = (Harness::start().await, Harness::start().await);
+    let harness = Harness::start().await;
+    let other = Harness::start().await;
     let token = token(&other).await;
     let error = newcomer(&harness, &token).join(&request(&token, "node-3", &authority("x"))).await.unwrap_err();
     assert!(matches!(error, ClientError::Unreachable { .. }), "{error}");

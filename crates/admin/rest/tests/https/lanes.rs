@@ -13,7 +13,8 @@ fn paused(is_paused: bool) -> LaneChange {
 #[actix_web::test]
 async fn a_lane_can_be_paused_resumed_and_reweighted() {
     let harness = Harness::start().await;
-    let (log, client) = (&harness.log, harness.local());
+    let log = &harness.log;
+    let client = harness.local();
     add_publisher(log, "ann", None);
     publish(log, "ann", vec![event("x"); 3], 0);
     client.set_lane("ann", &paused(true)).await.unwrap();
@@ -74,14 +75,16 @@ async fn invalid_lane_changes_are_refused() {
 #[actix_web::test]
 async fn lanes_are_paginated_and_can_be_filtered_by_whether_they_have_events() {
     let harness = Harness::start().await;
-    let (log, client) = (&harness.log, harness.local());
+    let log = &harness.log;
+    let client = harness.local();
     for number in 0..5 {
         add_publisher(log, &format!("a{number}"), None);
         publish(log, &format!("a{number}"), vec![event("x")], 0);
     }
     client.set_lane("a3", &paused(true)).await.unwrap();
     complete(log, claim(log, 10), WorkEnd::Done);
-    let (mut query, mut names) = (LaneQuery { limit: Some(2), ..LaneQuery::default() }, Vec::new());
+    let mut query = LaneQuery { limit: Some(2), ..LaneQuery::default() };
+    let mut names = Vec::new();
     loop {
         let page = client.lanes(&query).await.unwrap();
         names.push(page.items.into_iter().map(|lane| lane.name).collect::<Vec<_>>());

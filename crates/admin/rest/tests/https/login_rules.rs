@@ -95,7 +95,8 @@ async fn without_the_required_factor_a_password_allows_only_enrolment() {
 #[actix_web::test]
 async fn open_sessions_are_restricted_but_tokens_and_the_local_token_continue() {
     let harness = with_rule(REQUIRE_SECOND_FACTOR, "false").await;
-    let (first, second) = (Browser::of(&harness, "root").await, Browser::of(&harness, "root").await);
+    let first = Browser::of(&harness, "root").await;
+    let second = Browser::of(&harness, "root").await;
     let token = harness.with_password("root", PASSWORD).create_api_token(&token_request()).await.unwrap().token;
     assert_eq!(first.get("accounts").await.status(), 200);
     set(&harness, REQUIRE_SECOND_FACTOR, "true").await;
@@ -151,7 +152,8 @@ async fn the_factor_is_required_of_directory_users_but_not_with_single_sign_on()
 #[actix_web::test]
 async fn an_expired_password_allows_only_setting_a_new_one() {
     let harness = with_rule(ADMINISTRATOR_PASSWORD_AGE, "90d").await;
-    let (root, browser) = (harness.with_password("root", PASSWORD), Browser::of(&harness, "root").await);
+    let root = harness.with_password("root", PASSWORD);
+    let browser = Browser::of(&harness, "root").await;
     let shown = root.administrator("root").await.unwrap();
     assert!(shown.password_expires_at.unwrap().as_millisecond() as u64 > now_ms() + 89 * DAY_MS);
     let token = harness.client(Login::Token(root.create_api_token(&token_request()).await.unwrap().token.into()));
@@ -207,7 +209,8 @@ async fn an_administrator_cannot_use_a_recent_password_again() {
 #[actix_web::test]
 async fn no_way_of_setting_a_partners_password_accepts_a_recent_one_or_shows_its_hash() {
     let harness = with_rule(PASSWORD_HISTORY, "4").await;
-    let (local, browser) = (harness.local(), Browser::of(&harness, "root").await);
+    let local = harness.local();
+    let browser = Browser::of(&harness, "root").await;
     local.put_account("ann", &document(json!({"password": "first password"})), None).await.unwrap();
     let ann: AccountName = "ann".parse().unwrap();
     let hash = harness.log.state().partners.accounts().get(&ann).unwrap().password.hash().unwrap().to_owned();

@@ -28,7 +28,8 @@ async fn a_parameter_is_set_and_reset() {
 async fn a_node_may_have_its_own_value_if_the_catalogue_allows_it() {
     let harness = Harness::start().await;
     let client = harness.local();
-    let (own, other) = (Some(NodeId(1)), Some(NodeId(77)));
+    let own = Some(NodeId(1));
+    let other = Some(NodeId(77));
     client.set_parameter(THREADS, Some("8"), None).await.unwrap();
     assert_eq!(client.parameter_of(own, THREADS).await.unwrap().value, "8", "the cluster's, without one of its own");
     let before = client.parameter_of(own, THREADS).await.unwrap();

@@ -22,7 +22,8 @@ async fn states(client: &Client, account: &str) -> Vec<LoginState> {
 #[actix_web::test]
 async fn a_login_is_changed_only_through_its_account_and_within_the_callers_scope() {
     let (harness, dora) = scene().await;
-    let (root, program) = (harness.local(), json!({"kind": "program"}));
+    let root = harness.local();
+    let program = json!({"kind": "program"});
     put(&root, "ann", "erp@ann", program.clone()).await.unwrap();
     put(&root, "bob", "erp@bob", program.clone()).await.unwrap();
     let password = json!({"password": "violet tractor marmalade"});

@@ -28,7 +28,8 @@ async fn member() -> (Harness, Peers) {
 
 /// The request of a host with a new disk.
 fn request(peers: &Peers, name: &str) -> JoinRequest {
-    let (admin_url, authority_pem) = (format!("https://{name}:8444"), authority(name).certificate_pem());
+    let admin_url = format!("https://{name}:8444");
+    let authority_pem = authority(name).certificate_pem();
     JoinRequest {
         secret: peers.permit(&admin_url, &authority_pem).to_text(),
         name: name.to_owned(),
@@ -104,7 +105,8 @@ async fn only_a_listed_host_with_the_secret_finds_and_joins_the_cluster() {
 #[actix_web::test]
 async fn a_new_disk_replaces_only_a_node_that_is_down_and_never_gets_its_number() {
     let (harness, peers) = member().await;
-    let (old_disk, new_disk) = (request(&peers, "node-3"), request(&peers, "node-3"));
+    let old_disk = request(&peers, "node-3");
+    let new_disk = request(&peers, "node-3");
     join(&harness, &old_disk).await.unwrap();
     harness.log.apply(started(3, SessionId(3)));
     assert_eq!(code(join(&harness, &new_disk).await), "name-taken");
@@ -133,7 +135,8 @@ async fn with_four_eyes_a_peer_waits_for_two_approvers() {
     let (harness, peers) = member().await;
     let bob = document(json!({"password": PASSWORD, "role": "administrator"}));
     harness.local().put_administrator("bob", &bob).await.unwrap();
-    let (root, bob) = (harness.with_password("root", PASSWORD), harness.with_password("bob", PASSWORD));
+    let root = harness.with_password("root", PASSWORD);
+    let bob = harness.with_password("bob", PASSWORD);
     join(&harness, &request(&peers, "node-3")).await.unwrap();
     root.put_four_eyes(&FourEyesChange { enabled: true, kinds: None, lifetime_s: None }).await.unwrap();
 

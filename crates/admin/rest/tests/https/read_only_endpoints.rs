@@ -87,7 +87,8 @@ async fn head_responds_like_get_without_a_body() {
         harness.raw().request(method, url).basic_auth("root", Some(PASSWORD)).send().await.unwrap()
     };
     for path in ["cluster", "administrators/root", "administrators/nobody", "openapi.json", "logs/audit/export"] {
-        let (get, head) = (ask(reqwest::Method::GET, path).await, ask(reqwest::Method::HEAD, path).await);
+        let get = ask(reqwest::Method::GET, path).await;
+        let head = ask(reqwest::Method::HEAD, path).await;
         assert_eq!(head.status(), get.status(), "{path}");
         for name in ["content-type", "etag"] {
             assert_eq!(head.headers().get(name), get.headers().get(name), "{path}: {name}");

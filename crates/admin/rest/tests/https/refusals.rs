@@ -20,7 +20,8 @@ fn upgrade(harness: &Harness) {
 async fn refused_credentials_of_every_kind_are_recorded_without_their_secrets() {
     let harness = Harness::start().await;
     upgrade(&harness);
-    let (local, root) = (harness.local(), harness.with_password("root", PASSWORD));
+    let local = harness.local();
+    let root = harness.with_password("root", PASSWORD);
     let refused = async |client: Client| assert_eq!(code(client.cluster().await), "bad-credentials");
     let request = flotilla_api::ApiTokenRequest {
         name: "nightly".to_owned(),
@@ -102,14 +103,18 @@ async fn an_administrator_is_not_confused_with_a_partner_of_the_same_name() {
     };
     harness.local().put_administrator("ann", &namesake).await.unwrap();
     let refusals = RefusalLog::new(harness.log.clone());
-    let (partner, administrator) = (RefusalKind::PartnerLogin, RefusalKind::AdministratorLogin);
+    let partner = RefusalKind::PartnerLogin;
+    let administrator = RefusalKind::AdministratorLogin;
     for (kind, name) in [(partner, "ann"), (partner, "bob"), (partner, "nobody"), (administrator, "ann")] {
-        let (name, address, protocol) = (Some(name), [192, 0, 2, 7].into(), Protocol::Https);
+        let name = Some(name);
+        let address = [192, 0, 2, 7].into();
+        let protocol = Protocol::Https;
         refusals.record(RefusedAttempt { kind, name, address, protocol, reason: "wrong password", detail: None });
     }
     refusals.flush().await;
     let names = async |client: &Client, account: Option<&str>, succeeded| {
-        let (account, kind) = (account.map(str::to_owned), Some("login".to_owned()));
+        let account = account.map(str::to_owned);
+        let kind = Some("login".to_owned());
         let page = client.activity(&ActivityQuery { account, kind, succeeded, ..Default::default() }).await.unwrap();
         page.items.into_iter().map(|row| row.account + &row.path).collect::<Vec<_>>()
     };

@@ -65,7 +65,8 @@ async fn a_bulk_removal_is_refused_if_any_member_cannot_be_removed() {
     for node in [1, 2] {
         harness.log.apply(Command::Contents(ReplicaLost { blob: BlobId(1), node: NodeId(node) }));
     }
-    let (client, before) = (harness.local(), harness.log.state().digest());
+    let client = harness.local();
+    let before = harness.log.state().digest();
     let text = "node-1\thttps://node-1:8444\nnode-2\thttps://node-2:8444\n".to_owned();
     let import = ServersImport { text, remove_missing: true, dry_run: true };
     assert_eq!(code(client.import_servers(&import).await), "only-holder", "either has a copy, but not both may go");
@@ -105,7 +106,8 @@ async fn a_member_is_not_removed_while_others_depend_on_its_ca() {
         [2, 4].map(|node| harness.log.state().members.get(&NodeId(node)).unwrap().authority.clone());
     report(2, vec![certificate(&of_fourth)]);
     report(4, vec![certificate(&of_fourth)]);
-    let (client, before) = (harness.local(), harness.log.state().digest());
+    let client = harness.local();
+    let before = harness.log.state().digest();
     for refused in [client.remove_server(NodeId(4)).await, client.set_server_leaving(NodeId(4), true).await] {
         let error = refused.unwrap_err();
         let problem = error.problem().unwrap();

@@ -14,7 +14,8 @@ const FIRST: &str = "2023-11";
 const SECOND: &str = "2023-12";
 
 fn query(account: Option<&str>, group: Option<&str>, month: &str) -> MonthlyReportQuery {
-    let (account, group) = (account.map(str::to_owned), group.map(str::to_owned));
+    let account = account.map(str::to_owned);
+    let group = group.map(str::to_owned);
     MonthlyReportQuery { account, group, month: Some(month.to_owned()) }
 }
 
@@ -47,7 +48,8 @@ fn fill(harness: &Harness) {
 async fn a_group_has_a_row_per_member_and_a_total() {
     let (harness, dora) = scene().await;
     fill(&harness);
-    let (client, banks) = (harness.local(), query(None, Some("banks"), SECOND));
+    let client = harness.local();
+    let banks = query(None, Some("banks"), SECOND);
     let report = client.monthly_report(&banks).await.unwrap();
     let rows: Vec<_> = report.items.iter().map(|row| (row.account.as_str(), row.figures.received_files)).collect();
     assert_eq!((rows, report.total.received_bytes), (vec![("ann", 1), ("bob", 2)], 30));
@@ -81,7 +83,8 @@ async fn a_group_has_a_row_per_member_and_a_total() {
 #[actix_web::test]
 async fn a_report_says_why_it_is_incomplete() {
     let (harness, _) = scene().await;
-    let (client, of_ann) = (harness.local(), |month| query(Some("ann"), None, month));
+    let client = harness.local();
+    let of_ann = |month| query(Some("ann"), None, month);
     fill(&harness);
     let first = client.monthly_report(&of_ann(FIRST)).await.unwrap();
     assert_eq!((first.is_complete, codes(&first)), (false, vec!["records-begin-later", "new-accounts"]));
@@ -91,7 +94,9 @@ async fn a_report_says_why_it_is_incomplete() {
     assert_eq!((current.is_complete, codes(&current)), (false, vec!["month-not-over"]));
 
     let set = |name: &str, value: String| {
-        let (name, value, changed_by) = (name.to_owned(), Some(value), String::new());
+        let name = name.to_owned();
+        let value = Some(value);
+        let changed_by = String::new();
         let now_ms = NOW_MS;
         harness.log.apply(Command::set_parameter(
             ParameterChange { name, node: None, value, expected_version: None },

@@ -129,7 +129,8 @@ async fn if_none_match_creates_but_never_overwrites() {
 #[actix_web::test]
 async fn a_stopped_server_accepts_no_connections() {
     let harness = Harness::start().await;
-    let (client, address) = (harness.local(), harness.address);
+    let client = harness.local();
+    let address = harness.address;
     client.cluster().await.unwrap();
     harness.stop().await;
     assert!(std::net::TcpStream::connect(address).is_err());

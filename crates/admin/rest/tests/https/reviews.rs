@@ -19,7 +19,8 @@ const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+rvN+ot98qgEN796jTiQfZ
 async fn expiring() -> (Harness, Client) {
     let (harness, dora) = scene().await;
     harness.log.apply(harness.log.state().use_formats(Release::newest(), "", NOW_MS));
-    let (root, in_days) = (harness.local(), |days: u64| from_ms(now_ms() + days * DAY_MS));
+    let root = harness.local();
+    let in_days = |days: u64| from_ms(now_ms() + days * DAY_MS);
     let ann = json!({"contact": "Ann <ann@example.org>", "rights": [{"folder": "secret", "rights": []}]});
     root.put_account("ann", &document(ann), None).await.unwrap();
     root.put_account("bob", &document(json!({"expires_at": in_days(60)})), None).await.unwrap();
@@ -38,7 +39,8 @@ async fn names(client: &Client, query: ExpiryQuery) -> Vec<String> {
 #[actix_web::test]
 async fn reviews_show_what_expires_and_who_can_log_in_within_the_callers_scope() {
     let (harness, dora) = expiring().await;
-    let (root, all) = (harness.local(), ExpiryQuery::default);
+    let root = harness.local();
+    let all = ExpiryQuery::default;
     assert_eq!(names(&root, all()).await, ["login erp@ann", "account bob"]);
     assert_eq!(names(&root, ExpiryQuery { within_days: Some(30), ..all() }).await, ["login erp@ann"]);
     assert_eq!(dora.expiries(&ExpiryQuery { within_days: Some(u64::MAX), ..all() }).await.unwrap().items.len(), 1);
@@ -57,7 +59,8 @@ async fn reviews_show_what_expires_and_who_can_log_in_within_the_callers_scope()
 
 /// Applies the reminders that are due after some days, and returns the recipient and the text of each.
 fn remind(state: &mut State, after_days: u64) -> Vec<(String, String)> {
-    let (secrets, at_ms) = (SecretSet::new(ClusterSecret::generate().unwrap()), now_ms() + after_days * DAY_MS);
+    let secrets = SecretSet::new(ClusterSecret::generate().unwrap());
+    let at_ms = now_ms() + after_days * DAY_MS;
     let mut items = ExpiryDates::default().list(state, &secrets, at_ms);
     items.retain(|item| !item.accounts.is_empty());
     let mails = reminder_commands(state, &items, at_ms).into_iter().map(|command| {

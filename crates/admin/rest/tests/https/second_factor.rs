@@ -83,7 +83,8 @@ async fn codes_and_recovery_codes_work_only_once() {
 #[actix_web::test]
 async fn only_the_owner_can_enrol_and_only_another_administrator_can_reset() {
     let harness = Harness::start().await;
-    let (root, local) = (harness.with_password("root", PASSWORD), harness.local());
+    let root = harness.with_password("root", PASSWORD);
+    let local = harness.local();
     assert_eq!(code(root.enrol_second_factor("operator").await), "forbidden");
     assert_eq!(code(local.enrol_second_factor("root").await), "forbidden");
     let auditor = harness.with_password("auditor", PASSWORD);

@@ -154,7 +154,8 @@ async fn a_route_that_would_delete_an_undelivered_file_is_refused() {
     let harness = upgraded().await;
     let client = harness.local();
     client.put_account("ann", &document(json!({"password": PASSWORD})), None).await.unwrap();
-    let (select, copy) = (json!({"type": "select", "folder": "a"}), json!({"type": "copy", "folder": "b"}));
+    let select = json!({"type": "select", "folder": "a"});
+    let copy = json!({"type": "copy", "folder": "b"});
     let program = json!({"type": "command", "program": "p", "timeout_ms": 1000, "returns_files": true});
     let delete = json!({"type": "afterwards", "original": "delete"});
     for (steps, is_refused) in [

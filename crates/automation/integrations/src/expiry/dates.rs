@@ -103,7 +103,8 @@ impl Services {
     /// The AS2 certificates that need a warning, the earliest first, as far as they have been read. Status requests are too frequent to read
     /// them. Each is reported until it is removed: the cluster cannot know whether the other side already uses its successor.
     pub fn expiring_as2_certificates(&self, now_ms: u64) -> Vec<Expiry> {
-        let (state, known) = (self.log.view().state, Arc::clone(&self.expiry_dates.0.lock().1));
+        let state = self.log.view().state;
+        let known = Arc::clone(&self.expiry_dates.0.lock().1);
         let mut found = Vec::new();
         for (name, (version, dates)) in known.iter() {
             let near = dates.iter().filter(|one| one.kind == ExpiryKind::As2Certificate && one.is_near(now_ms));
@@ -125,7 +126,8 @@ mod tests {
     use crate::as2_certificates::tests::ALICE;
 
     fn dates(kind: &str, settings: &Value, authorities_pem: &str) -> Vec<Expiry> {
-        let (settings, authorities_pem) = (json!({kind: settings}).to_string(), authorities_pem.to_owned());
+        let settings = json!({kind: settings}).to_string();
+        let authorities_pem = authorities_pem.to_owned();
         let row = Integration { kind: kind.to_owned(), settings, authorities_pem, ..Integration::default() };
         dates_of(&IntegrationName::parse("shop").unwrap(), &row, &SecretSet::new(ClusterSecret::generate().unwrap()))
     }

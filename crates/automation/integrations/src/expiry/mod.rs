@@ -140,7 +140,9 @@ pub struct Expiry {
 
 impl Expiry {
     fn new(kind: ExpiryKind, holder: ExpiryHolder, name: &str, [since_ms, expires_ms]: [u64; 2]) -> Self {
-        let (name, fingerprint, detail) = (name.to_owned(), String::new(), String::new());
+        let name = name.to_owned();
+        let fingerprint = String::new();
+        let detail = String::new();
         Self { expires_ms, kind, name, fingerprint, detail, holder, accounts: Vec::new(), since_ms, is_renewed: false }
     }
 

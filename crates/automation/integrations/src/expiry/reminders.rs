@@ -95,7 +95,8 @@ impl<'a> ExpiryMail<'a> {
     }
 
     fn for_staff(&self, items: &[&Expiry], now_ms: u64) -> [String; 2] {
-        let (english, cluster) = (Language::english(), &self.state.cluster().name);
+        let english = Language::english();
+        let cluster = &self.state.cluster().name;
         let verb = |item: &Expiry| if item.expires_ms <= now_ms { "expired" } else { "expires" };
         let words = |item: &Expiry| {
             format!("{} {} {} on {}", item.kind.title(), item.name, verb(item), english.time(item.expires_ms))

@@ -32,11 +32,13 @@ struct Bench {
 
 impl Bench {
     fn new(settings: &str) -> Self {
-        let (mut bench, now_ms) = (Self { now_ms: START_MS, ..Self::default() }, START_MS);
+        let mut bench = Self { now_ms: START_MS, ..Self::default() };
+        let now_ms = START_MS;
         bench.apply(CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms });
         bench.apply(bench.state.use_formats(Release::newest(), "test", now_ms));
         bench.apply(Command::Tick { now_ms });
-        let (mesh_address, url) = ("node1:44431".to_owned(), "https://node1:8444".to_owned());
+        let mesh_address = "node1:44431".to_owned();
+        let url = "https://node1:8444".to_owned();
         bench.apply(AdmitMember(AdmitMember {
             token: None,
             name: "node1".to_owned(),
@@ -53,7 +55,9 @@ impl Bench {
             zone: None,
             now_ms,
         }));
-        let (version, admin_url, transfer_url) = ("1.2.3".to_owned(), url.clone(), url);
+        let version = "1.2.3".to_owned();
+        let admin_url = url.clone();
+        let transfer_url = url;
         bench.apply(NodeStarted(NodeStarted {
             node: NODE,
             session: SESSION,
@@ -68,7 +72,8 @@ impl Bench {
             let password = Some(Password::Hash("x".to_owned()));
             bench.apply(PutAccount(PutAccount { password, ..PutAccount::new(account(name), now_ms) }));
             for kind in ["work", "site.down", "site.up"] {
-                let (kind, steps) = (KindPattern::parse(kind).unwrap(), vec![Step::Log { message: "x".to_owned() }]);
+                let kind = KindPattern::parse(kind).unwrap();
+                let steps = vec![Step::Log { message: "x".to_owned() }];
                 let account = account(name);
                 bench.apply(PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version: None });
             }
@@ -82,13 +87,15 @@ impl Bench {
     }
 
     fn put_site(&mut self, settings: &str) {
-        let (kind, settings) = (Integration::SITE.to_owned(), format!(r#"{{"site":{{{settings}}}}}"#));
+        let kind = Integration::SITE.to_owned();
+        let settings = format!(r#"{{"site":{{{settings}}}}}"#);
         let integration = Integration { kind, settings, ..Integration::default() };
         self.apply(PutIntegration { name: site(), integration, expected_version: None, now_ms: self.now_ms });
     }
 
     fn pause(&mut self, reason: Option<&str>) {
-        let (reason, by) = (reason.map(str::to_owned), "ops".to_owned());
+        let reason = reason.map(str::to_owned);
+        let by = "ops".to_owned();
         self.apply(PauseSite { name: site(), reason, by, now_ms: self.now_ms });
     }
 
@@ -109,7 +116,8 @@ impl Bench {
     }
 
     fn run(&mut self, event: EventId, attempt: u32) -> WorkEnd {
-        let (name, now_ms) = (site(), self.now_ms);
+        let name = site();
+        let now_ms = self.now_ms;
         let row = self.state.queue.events().get(&event).unwrap().clone();
         if row.kind.name() != "work" {
             self.reports.push(format!("{} {}", row.kind.name(), row.account));
@@ -300,7 +308,8 @@ fn a_short_outage_is_not_reported() {
 fn events_that_write_the_same_name_leave_one_after_the_other() {
     let mut bench = Bench::new("");
     let settings = r#"{"type":"send","site":"bank","name":"rates.csv","replaces":true}"#.to_owned();
-    let (kind, steps) = (KindPattern::parse("work").unwrap(), vec![Step::Action { kind: ActionKind::Send, settings }]);
+    let kind = KindPattern::parse("work").unwrap();
+    let steps = vec![Step::Action { kind: ActionKind::Send, settings }];
     bench.apply(PutKindRoute {
         account: account("ann"),
         kind,

@@ -8,10 +8,12 @@ use flotilla_replicated_log::{MemoryLog, View};
 use super::*;
 
 fn services(log: Arc<MemoryLog>) -> Services {
-    let (lifetime, algorithm) = (Duration::from_secs(86_400), KeyAlgorithm::default());
+    let lifetime = Duration::from_secs(86_400);
+    let algorithm = KeyAlgorithm::default();
     let parameters = AuthorityParameters { common_name: "CA".to_owned(), lifetime: 10 * lifetime, algorithm };
     let authority = Authority::generate(&parameters).unwrap();
-    let (common_name, names) = ("ft1".to_owned(), vec!["ft1".to_owned()]);
+    let common_name = "ft1".to_owned();
+    let names = vec!["ft1".to_owned()];
     let parameters = IssueParameters { common_name, names, node_id: Some(1), lifetime, algorithm };
     let local = authority.issue("cluster".parse().unwrap(), &parameters).unwrap();
     let mut trust = TrustStore::new();
@@ -22,7 +24,8 @@ fn services(log: Arc<MemoryLog>) -> Services {
 }
 
 fn log_with_site() -> (Arc<MemoryLog>, IntegrationName) {
-    let (log, name) = (Arc::new(MemoryLog::new(View::default())), IntegrationName::parse("bank").unwrap());
+    let log = Arc::new(MemoryLog::new(View::default()));
+    let name = IntegrationName::parse("bank").unwrap();
     log.apply(Command::Members(CreateCluster {
         id: 1,
         name: "test".to_owned(),
@@ -69,7 +72,8 @@ fn a_login_that_hangs_delays_the_others_only_briefly() {
 #[tokio::test]
 async fn an_interrupted_login_gives_its_turn_back() {
     let (log, name) = log_with_site();
-    let (services, site) = (services(Arc::clone(&log)), log.state().integrations.get(&name).cloned().unwrap());
+    let services = services(Arc::clone(&log));
+    let site = log.state().integrations.get(&name).cloned().unwrap();
 
     let login = services
         .begin_login(name.clone(), &site, LoginPurpose::Step, LoginTurns::UntilSuccess, now_ms())

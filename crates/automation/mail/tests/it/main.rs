@@ -49,7 +49,8 @@ async fn mail_arrives_over_tls_and_text_cannot_inject_headers() {
 #[tokio::test]
 async fn failures_are_classified_and_deliver_nothing() {
     let server = SmtpServer::start().await.unwrap();
-    let (url, authority) = (&server.starttls_url, server.authority_pem.as_str());
+    let url = &server.starttls_url;
+    let authority = server.authority_pem.as_str();
     let cases = [
         (url, PASSWORD, authority, "busy@example.org", true, "451"),
         (url, PASSWORD, authority, "nobody@example.org", false, "550"),

@@ -11,7 +11,8 @@ fn oauth(token_url: &str, client_id: &str) -> MailSettings {
 }
 
 fn mailer(server: &SmtpServer, settings: MailSettings, secret: &str) -> Mailer {
-    let (urls, pem) = (std::slice::from_ref(&server.starttls_url), &server.authority_pem);
+    let urls = std::slice::from_ref(&server.starttls_url);
+    let pem = &server.authority_pem;
     Mailer::new(urls, settings, secret.to_owned().into(), pem, tls(pem)).unwrap()
 }
 

@@ -6,7 +6,8 @@ use crate::{gnupg::Gnupg, messages::with_generated_key, *};
 
 /// Returns the contents, and a description of what was left out.
 fn opened(mut message: &[u8], key: &PrivateKey, options: ReadOptions) -> Result<(Vec<u8>, String), PgpError> {
-    let (mut output, signers) = (Vec::new(), [key.public()]);
+    let mut output = Vec::new();
+    let signers = [key.public()];
     let result = match decrypt(&mut &*message, &mut output, from_ref(key), &[], options) {
         Err(NotEncrypted) => verify(&mut message, &mut output, &signers, options),
         result => result,
@@ -134,7 +135,8 @@ fn cleartext_output_matches_gnupg_and_never_includes_unsigned_text() {
 
 #[test]
 fn every_block_of_a_signature_file_is_checked() {
-    let ((gpg, key), other) = (with_generated_key(), PrivateKey::generate("other", NOW_MS).unwrap());
+    let (gpg, key) = with_generated_key();
+    let other = PrivateKey::generate("other", NOW_MS).unwrap();
     let ours = each_line(&gpg.text("-ab", TEXT), "", " \r");
     let both = [signed(&other, true, true, NOW_MS).unwrap(), ours.into_bytes()].concat();
     assert_eq!(verify_detached(&mut &*TEXT, &both, &[key.public()]).unwrap(), key.public().fingerprint());
@@ -144,7 +146,8 @@ fn every_block_of_a_signature_file_is_checked() {
 #[test]
 fn text_conversion_and_unprotected_messages_are_opt_in() {
     let (gpg, key) = with_generated_key();
-    let (unix, contents) = (ReadOptions { unix_line_ends: true, ..OPTIONS }, "ab\n".repeat(20_000));
+    let unix = ReadOptions { unix_line_ends: true, ..OPTIONS };
+    let contents = "ab\n".repeat(20_000);
     for command in ["-te -r partner", "-ts"] {
         let message = gpg.run(command, contents.as_bytes());
         assert!(opened(&message, &key, unix).unwrap().0 == gpg.run("-d", &message));

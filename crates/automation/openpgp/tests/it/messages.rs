@@ -12,7 +12,8 @@ use crate::{gnupg::Gnupg, *};
 
 /// A GnuPG instance that has the generated key "partner".
 pub(crate) fn with_generated_key() -> (Gnupg, PrivateKey) {
-    let (gpg, key) = (Gnupg::new(), PrivateKey::generate("partner", NOW_MS).unwrap());
+    let gpg = Gnupg::new();
+    let key = PrivateKey::generate("partner", NOW_MS).unwrap();
     gpg.run("--import", key.armored().unwrap().as_bytes());
     (gpg, key)
 }
@@ -182,7 +183,8 @@ fn memory_does_not_grow_with_the_message() {
     }
     let gpg = Gnupg::new();
     gpg.write("gpg.conf", b"default-preference-list AES256 SHA256 Uncompressed\n");
-    let (public, private) = ([gpg.generate("ed25519 sign never", &["cv25519 encr never"])], [gpg.private()]);
+    let public = [gpg.generate("ed25519 sign never", &["cv25519 encr never"])];
+    let private = [gpg.private()];
     let path = gpg.home.path().join("message");
     let [small, large] = [1 << 20, 6 << 20].map(|length| {
         let mut file = fs::File::create(&path).unwrap();
@@ -207,7 +209,8 @@ fn memory_does_not_grow_with_the_message() {
 fn a_large_armored_message_for_a_gnupg_key_is_read() {
     let gpg = Gnupg::new();
     gpg.generate("ed25519 sign never", &["cv25519 encr never"]);
-    let (contents, mut output) = (vec![7; 9 << 20], Vec::new());
+    let contents = vec![7; 9 << 20];
+    let mut output = Vec::new();
     let message = gpg.run("-z0 -ae -r partner", &contents);
     decrypt(&mut &message[..], &mut output, &[gpg.private()], &[], ReadOptions { bytes_max: u64::MAX, ..OPTIONS })
         .unwrap();
@@ -219,7 +222,8 @@ fn a_large_armored_message_for_a_gnupg_key_is_read() {
 fn messages_that_end_near_a_part_boundary_are_written_correctly() {
     let (gpg, key) = with_generated_key();
     for length in [65_476, 65_477, 65_524, 65_525, 65_526, 131_061] {
-        let (contents, mut message) = ([b"PK\x03\x04", &vec![7; length - 4][..]].concat(), Vec::new());
+        let contents = [b"PK\x03\x04", &vec![7; length - 4][..]].concat();
+        let mut message = Vec::new();
         encrypt(&mut &contents[..], &mut message, "a.zip", &[key.public()], None, false, NOW_MS).unwrap();
         assert!(gpg.run("-d", &message) == contents, "{length}");
     }

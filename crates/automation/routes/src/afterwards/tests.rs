@@ -101,7 +101,8 @@ fn a_schedule_repeats_files_only_if_its_originals_stay() {
 
 #[test]
 fn the_dry_run_says_what_stays() {
-    let (state, account) = (State::default(), AccountName::parse("account").unwrap());
+    let state = State::default();
+    let account = AccountName::parse("account").unwrap();
     for (lines, expected) in [
         ("compress", "writes in/a.csv.zip, in a folder of the account"),
         (

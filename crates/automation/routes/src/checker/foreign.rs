@@ -133,7 +133,8 @@ pub(super) fn is_list(pattern: &str) -> bool {
         text == "*" || ((2..=4).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_alphabetic()))
     };
     let separates = |(at, separator): (usize, &str)| {
-        let (before, behind) = (&pattern[..at], pattern[at + 1..].trim_start());
+        let before = &pattern[..at];
+        let behind = pattern[at + 1..].trim_start();
         let follows_name = before.rsplit_once('.').is_some_and(|(_, extension)| is_extension(extension));
         (follows_name && behind.contains(['.', '*']) && !behind.starts_with('('))
             || (separator == "," && (behind.starts_with('*') || (before.ends_with('*') && behind.ends_with('*'))))

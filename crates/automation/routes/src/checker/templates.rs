@@ -80,7 +80,10 @@ impl Template {
     pub(super) fn read(text: &str, syntax: Syntax) -> Result<Self, Problem> {
         let files = example(&format!("in/{}a.csv", "a-".repeat(20)));
         let values = Placeholders { account: "account", files: files.as_slice(), ..Placeholders::default() };
-        let (mut written, mut expanded, mut doubt, mut rest) = (String::new(), String::new(), None, text);
+        let mut written = String::new();
+        let mut expanded = String::new();
+        let mut doubt = None;
+        let mut rest = text;
         while let Some((before, behind)) = rest.split_once('{') {
             written += before;
             expanded += before;

@@ -15,7 +15,8 @@ fn message(syntax: Syntax, text: &str) -> Option<String> {
 fn every_field_declares_the_syntax_that_its_name_and_help_promise() {
     for (subject, settings) in syntax::subjects() {
         for field in settings.fields.iter().filter(|field| matches!(field.kind, FieldKind::Text | FieldKind::List)) {
-            let (place, syntax) = (format!("{subject} {}", field.name), Syntax::of(subject, &field.name));
+            let place = format!("{subject} {}", field.name);
+            let syntax = Syntax::of(subject, &field.name);
             assert!(
                 field.format.as_deref().is_none_or(|format| Syntax::named(format).is_some()),
                 "{place}: unknown format"
@@ -163,7 +164,8 @@ fn ordinary_and_escaped_names_are_accepted() {
 
 #[test]
 fn a_stored_value_blocks_no_other_change() {
-    let (checker, stored) = (Checker::default(), json!({"names": ["*.a;*.b"]}));
+    let checker = Checker::default();
+    let stored = json!({"names": ["*.a;*.b"]});
     let errors = |settings: Value| checker.settings("when", &settings, std::slice::from_ref(&stored)).len();
     assert_eq!(errors(json!({"names": ["*.c", "*.a;*.b"], "folder": "in"})), 0);
     assert_eq!(errors(json!({"names": ["*.a;*.b", "*.a;*.c"]})), 1);
@@ -193,12 +195,14 @@ fn conditions_that_exclude_every_file_are_refused_unless_they_are_stored() {
 
 #[test]
 fn a_folder_that_exists_may_have_any_name() {
-    let (mut state, path) = (with_accounts(1), flotilla_model::FilePath::parse("%DATE%").unwrap());
+    let mut state = with_accounts(1);
+    let path = flotilla_model::FilePath::parse("%DATE%").unwrap();
     let is_refused = |state: &State| Checker::of(state).text("folder", Syntax::Folder, "/%DATE%").is_some();
     assert!(is_refused(&state));
     let shared = SharedFolder { name: path.clone(), owner: account(0), folder: path, rights: Vec::new() };
     let PutAccount { quota_bytes, quota_files, expected_version, now_ms, .. } = PutAccount::new(account(0), START_MS);
-    let (name, settings) = ("g".parse().unwrap(), vec![StoredSetting::SharedFolders(vec![shared])]);
+    let name = "g".parse().unwrap();
+    let settings = vec![StoredSetting::SharedFolders(vec![shared])];
     let group = PutPartnerGroup { name, settings, quota_bytes, quota_files, expected_version, now_ms };
     apply(&mut state, [Command::Partners(PutPartnerGroup(group))]);
     assert!(!is_refused(&state));

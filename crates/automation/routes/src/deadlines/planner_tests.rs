@@ -29,7 +29,8 @@ fn judge(planner: &mut DeadlinePlanner, state: &mut State, second: u64) -> usize
 
 #[test]
 fn deadlines_are_read_only_when_one_is_due() {
-    let (mut state, mut planner) = (with_accounts(20), DeadlinePlanner::default());
+    let mut state = with_accounts(20);
+    let mut planner = DeadlinePlanner::default();
     apply(&mut state, (0..20).map(|number| expect(number, if number == 0 { "00:05" } else { "06:00" })));
     let busy: Vec<u64> = (0..600).filter(|second| judge(&mut planner, &mut state, *second) > 0).collect();
     assert_eq!(busy, [0, 270, 300], "the first plans, the warning and the deadline");
@@ -38,7 +39,8 @@ fn deadlines_are_read_only_when_one_is_due() {
 
 #[test]
 fn a_changed_rule_and_the_commands_of_another_primary_are_noticed() {
-    let (mut state, mut planner) = (with_accounts(1), DeadlinePlanner::default());
+    let mut state = with_accounts(1);
+    let mut planner = DeadlinePlanner::default();
     apply(&mut state, [expect(0, "06:00")]);
     assert_eq!([0, 1].map(|second| judge(&mut planner, &mut state, second)), [1, 0]);
     apply(&mut state, [expect(0, "00:01")]);
@@ -54,10 +56,12 @@ fn a_changed_rule_and_the_commands_of_another_primary_are_noticed() {
 
 #[test]
 fn a_change_of_an_account_reads_only_that_account() {
-    let (mut state, mut planner) = (with_accounts(20), DeadlinePlanner::default());
+    let mut state = with_accounts(20);
+    let mut planner = DeadlinePlanner::default();
     apply(&mut state, (0..20).map(|number| expect(number, "06:00")));
     assert_eq!([0, 1].map(|second| judge(&mut planner, &mut state, second)), [20, 0]);
-    let (before, change) = (planner.reads_total, flotilla_model::PutAccount::new(account(3), START_MS));
+    let before = planner.reads_total;
+    let change = flotilla_model::PutAccount::new(account(3), START_MS);
     apply(&mut state, [Command::Partners(flotilla_model::PutAccount(change))]);
     assert_eq!((judge(&mut planner, &mut state, 2), planner.reads_total), (0, before + 1));
 }

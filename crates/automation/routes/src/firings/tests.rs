@@ -20,7 +20,9 @@ fn steps(settings: &str) -> Vec<Step> {
 }
 
 fn own(number: usize, settings: &str) -> Command {
-    let (account, kind, steps) = (account(number), kind(), steps(settings));
+    let account = account(number);
+    let kind = kind();
+    let steps = steps(settings);
     Command::Routes(PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version: None })
 }
 
@@ -48,7 +50,8 @@ fn fire(planner: &mut SchedulePlanner, state: &mut State, since_start_ms: u64) -
 
 #[test]
 fn two_thousand_schedules_fire_in_four_batches_and_are_not_read_in_between() {
-    let (mut state, mut planner) = (with_accounts(2000), SchedulePlanner::default());
+    let mut state = with_accounts(2000);
+    let mut planner = SchedulePlanner::default();
     apply(&mut state, (0..1000).map(|number| own(number, EVERY_MINUTE)).chain([shared(1000..2000)]));
     assert!(fire(&mut planner, &mut state, 0).is_empty());
     for minute in 1..=2 {
@@ -67,7 +70,8 @@ fn two_thousand_schedules_fire_in_four_batches_and_are_not_read_in_between() {
 
 #[test]
 fn a_lost_command_is_planned_again() {
-    let (mut state, mut planner) = (with_accounts(1), SchedulePlanner::default());
+    let mut state = with_accounts(1);
+    let mut planner = SchedulePlanner::default();
     apply(&mut state, [own(0, EVERY_MINUTE)]);
     assert_eq!(planner.commands(&state, &NODES, START_MS + MINUTE, 500).len(), 1);
     assert!(planner.commands(&state, &[], START_MS + MINUTE, 500).is_empty(), "no node is up");
@@ -77,7 +81,8 @@ fn a_lost_command_is_planned_again() {
 #[test]
 fn a_schedule_behind_a_long_run_is_overdue_and_reports_skipped_firings() {
     for (missed, skips_firings) in [("once", true), ("skip", true), ("all", false)] {
-        let (mut state, mut planner) = (with_accounts(1), SchedulePlanner::default());
+        let mut state = with_accounts(1);
+        let mut planner = SchedulePlanner::default();
         apply(&mut state, [own(0, &format!(r#"{{"type":"schedule","cron":"* * * * *","missed":"{missed}"}}"#))]);
         assert_eq!(fire(&mut planner, &mut state, MINUTE), [false]);
         for (since_start_ms, overdue) in [(2 * MINUTE, 0), (3 * MINUTE, 0), (3 * MINUTE + 1, 1)] {
@@ -95,7 +100,8 @@ fn a_schedule_behind_a_long_run_is_overdue_and_reports_skipped_firings() {
 fn changes_of_schedules_and_accounts_apply_immediately() {
     let enabled =
         |enabled| Command::Partners(PutAccount(PutAccount { enabled, ..PutAccount::new(account(0), START_MS) }));
-    let (mut state, mut planner) = (with_accounts(1), SchedulePlanner::default());
+    let mut state = with_accounts(1);
+    let mut planner = SchedulePlanner::default();
     for (change, firings) in [
         (own(0, r#"{"type":"schedule","cron":"0 6 * * *"}"#), 0),
         (own(0, r#"{"type":"schedule","cron":"* * * * *","paused":true}"#), 0),
@@ -110,7 +116,8 @@ fn changes_of_schedules_and_accounts_apply_immediately() {
 
 #[test]
 fn the_row_of_a_former_account_of_a_shared_schedule_is_dropped_after_its_run() {
-    let (mut state, mut planner) = (with_accounts(2), SchedulePlanner::default());
+    let mut state = with_accounts(2);
+    let mut planner = SchedulePlanner::default();
     apply(&mut state, [shared(0..2)]);
     assert_eq!(fire(&mut planner, &mut state, MINUTE).len(), 2);
     apply(&mut state, [shared(0..1)]);
@@ -123,12 +130,13 @@ fn the_row_of_a_former_account_of_a_shared_schedule_is_dropped_after_its_run() {
 
 #[test]
 fn a_change_of_an_account_reads_only_its_own_schedules() {
-    let (mut state, mut planner) = (with_accounts(20), SchedulePlanner::default());
+    let mut state = with_accounts(20);
+    let mut planner = SchedulePlanner::default();
     apply(&mut state, [shared(0..20)]);
     assert!(fire(&mut planner, &mut state, 0).is_empty());
     for (enabled, firings) in [(false, 19), (true, 20), (true, 20)] {
-        let (change, before) =
-            (PutAccount { enabled: Some(enabled), ..PutAccount::new(account(3), START_MS) }, planner.reads_total);
+        let change = PutAccount { enabled: Some(enabled), ..PutAccount::new(account(3), START_MS) };
+        let before = planner.reads_total;
         apply(&mut state, [Command::Partners(PutAccount(change))]);
         assert!(fire(&mut planner, &mut state, 0).is_empty());
         assert_eq!(planner.reads_total, before + 1);

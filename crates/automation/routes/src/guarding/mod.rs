@@ -21,7 +21,8 @@ const OBJECTIONS_MAX: usize = 20;
 
 /// The templates on both sides of the only `=` outside placeholders.
 pub(crate) fn sides_of(pair: &str) -> Option<(&str, &str)> {
-    let (mut found, mut at) = (Vec::<usize>::new(), 0_usize);
+    let mut found = Vec::<usize>::new();
+    let mut at = 0_usize;
     while let Some(offset) = pair[at..].find(['{', '=']) {
         at += offset;
         let rest = &pair[at..];
@@ -33,7 +34,8 @@ pub(crate) fn sides_of(pair: &str) -> Option<(&str, &str)> {
         };
     }
     let [at] = found[..] else { return None };
-    let (left, right) = (pair[..at].trim(), pair[at + 1..].trim());
+    let left = pair[..at].trim();
+    let right = pair[at + 1..].trim();
     (!left.is_empty() && !right.is_empty() && !left.ends_with(['<', '>', '!'])).then_some((left, right))
 }
 
@@ -74,7 +76,8 @@ impl Examination<'_> {
     fn compare(&mut self, pair: &str) -> Option<()> {
         let (left, right) =
             sides_of(pair).or_else(|| self.add_objection(&format!("cannot be checked with {pair:?}")))?;
-        let (one, other) = (self.text("value to compare", left)?, self.text("value to compare", right)?);
+        let one = self.text("value to compare", left)?;
+        let other = self.text("value to compare", right)?;
         let is_equal = match (one.parse::<Decimal>(), other.parse::<Decimal>()) {
             (Ok(one), Ok(other)) => one == other,
             _ => one == other,

@@ -93,7 +93,8 @@ impl Declaration for CommandStep {
             Some(file) => ("the file", file.length),
             None => ("the event's data", run.data.map_or(0, |data| data.len() as u64)),
         };
-        let (words, timeout_ms) = (self.command_line(), self.timeout_ms);
+        let words = self.command_line();
+        let timeout_ms = self.timeout_ms;
         Ok(run.needing_contents(format!(
             "runs {words} with {what}, {length} bytes, as its standard input, for at most {timeout_ms} ms"
         )))

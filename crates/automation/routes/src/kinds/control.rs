@@ -126,13 +126,15 @@ pub(crate) fn selector_of(step: &WhenStep) -> Result<Selector, SettingError> {
 pub(crate) fn days(text: &str) -> Option<u8> {
     let day = |text: &str| DAYS.iter().position(|day| day.eq_ignore_ascii_case(text.trim()));
     let (first, last) = text.split_once('-').unwrap_or((text, text));
-    let (first, last) = (day(first)?, day(last)?);
+    let first = day(first)?;
+    let last = day(last)?;
     Some((0..=(last + 7 - first) % 7).fold(0, |all, offset| all | 1 << ((first + offset) % 7)))
 }
 
 pub(crate) fn minute(text: &str) -> Option<u16> {
     let (hour, minute) = text.trim().split_once(':')?;
-    let (hour, minute) = (u16::from(hour.parse::<u8>().ok()?), u16::from(minute.parse::<u8>().ok()?));
+    let hour = u16::from(hour.parse::<u8>().ok()?);
+    let minute = u16::from(minute.parse::<u8>().ok()?);
     Some(hour * 60 + minute).filter(|all| minute < 60 && *all <= 24 * 60)
 }
 

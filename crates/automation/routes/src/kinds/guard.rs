@@ -89,7 +89,8 @@ impl GuardStep {
 
     /// Refuses a setting that would have no effect.
     fn check_combinations(&self) -> Result<(), SettingError> {
-        let (has_memory, has_cut_off) = (self.finds_duplicates() || self.has_series(), self.cut_off.is_some());
+        let has_memory = self.finds_duplicates() || self.has_series();
+        let has_cut_off = self.cut_off.is_some();
         let has_numbers = self.sequence.is_some();
         let needs = [
             ("within", self.within.is_some(), has_memory, "same, id, sequence or size_factor"),

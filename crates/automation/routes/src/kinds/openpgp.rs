@@ -204,7 +204,8 @@ impl Declaration for VerifyStep {
 
     fn check(&self) -> Result<(), SettingError> {
         refuse_if(self.signed_by.is_empty(), "signed_by", "name at least one key")?;
-        let (is_detached, why) = (self.signature.is_some(), "the file itself is the result");
+        let is_detached = self.signature.is_some();
+        let why = "the file itself is the result";
         refuse_if(is_detached && self.deletes_original, "deletes_original", why)?;
         refuse_if(is_detached && self.unix_line_ends, "unix_line_ends", why)
     }

@@ -161,7 +161,8 @@ impl Declaration for PublishStep {
     }
 
     fn target(&self) -> Option<StepTarget<'_>> {
-        let (folder, name) = (self.outgrows_basic_form().then_some(self.folder.as_str()), self.name.as_deref());
+        let folder = self.outgrows_basic_form().then_some(self.folder.as_str());
+        let name = self.name.as_deref();
         let account = (!self.as_members).then_some(self.account.as_str());
         Some(StepTarget { account, site: None, folder, name, replaces: self.replaces })
     }

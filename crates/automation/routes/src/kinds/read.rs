@@ -78,7 +78,8 @@ impl ReadStep {
 
     /// Refuses the settings that have no effect on this source.
     fn check_source(&self, source: ValueSource) -> Result<(), SettingError> {
-        let (is_name, is_csv) = (source == ValueSource::Name, source == ValueSource::Csv);
+        let is_name = source == ValueSource::Name;
+        let is_csv = source == ValueSource::Csv;
         let is_set = |text: &Option<String>| text.as_ref().is_some_and(|text| !text.is_empty());
         let for_contents = "this setting is for contents: set `from` to xml, csv or records";
         refuse_if(!is_name && is_set(&self.regex), "regex", "this setting is for names: use a second read step")?;
@@ -93,7 +94,8 @@ impl ReadStep {
 
     /// Validates the settings.
     pub fn reader(&self) -> Result<ValueReader, SettingError> {
-        let (source, length_bytes) = (self.from.unwrap_or_default(), self.record_length.map(|bytes| bytes as usize));
+        let source = self.from.unwrap_or_default();
+        let length_bytes = self.record_length.map(|bytes| bytes as usize);
         self.check_source(source)?;
         let format = match source {
             ValueSource::Name => {

@@ -131,7 +131,8 @@ impl Declaration for SendStep {
     }
 
     fn target(&self) -> Option<StepTarget<'_>> {
-        let (folder, name) = (self.folder.as_deref(), self.name.as_deref());
+        let folder = self.folder.as_deref();
+        let name = self.name.as_deref();
         Some(StepTarget { account: None, site: Some(&self.site), folder, name, replaces: self.replaces })
     }
 

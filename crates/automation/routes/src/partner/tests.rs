@@ -6,7 +6,8 @@ use crate::{Placeholders, step_of};
 
 /// A cluster with the account `ann`, whose contact is `value`.
 fn account_with_contact(value: &str) -> (State, AccountName) {
-    let (mut state, name) = (State::default(), AccountName::parse("ann").unwrap());
+    let mut state = State::default();
+    let name = AccountName::parse("ann").unwrap();
     state
         .apply(&Command::Members(CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 }))
         .unwrap();
@@ -84,7 +85,8 @@ fn a_value_that_does_not_fit_its_place_is_refused() {
 
 #[test]
 fn only_the_old_home_may_be_a_path_and_only_at_a_site() {
-    let (at_site, here) = (Place::of("send", "folder").unwrap(), Place::of("move", "folder").unwrap());
+    let at_site = Place::of("send", "folder").unwrap();
+    let here = Place::of("move", "folder").unwrap();
     assert_eq!(
         (Place::of("fetch", "folder"), at_site.check_variable("old_home", "/home/ann")),
         (Some(at_site), Ok(()))

@@ -41,7 +41,8 @@ impl<'a> Filter<'a> {
             ("lower", "") => Self::Lower,
             ("slice", range) => {
                 let (first, last) = range.split_once(':').unwrap_or((range, "-1"));
-                let (first, last) = (position(first)?, position(last)?);
+                let first = position(first)?;
+                let last = position(last)?;
                 (first <= last || (last < 0 && first > 0)).then_some(Self::Slice(first, last))?
             }
             ("field", rest) => {

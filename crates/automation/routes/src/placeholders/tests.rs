@@ -35,7 +35,8 @@ fn expanded_texts_are_bounded() {
 
 #[test]
 fn filters_take_parts_of_a_text() {
-    let (files, lookups) = ([example("in/Pay_47-11_ä.csv").unwrap()], Lookups::default());
+    let files = [example("in/Pay_47-11_ä.csv").unwrap()];
+    let lookups = Lookups::default();
     let values = Placeholders { files: &files, lookups: Some(&lookups), ..Placeholders::default() };
     for (pattern, expected) in [
         ("{stem|upper} {name|lower}", Ok("PAY_47-11_Ä pay_47-11_ä.csv")),
@@ -77,8 +78,8 @@ fn working_days_leave_out_weekends_and_holidays() {
         let found = DayOffset::parse(placeholder).unwrap().0.applied_to(&time, &holidays).unwrap();
         assert_eq!(found.day(), expected, "{placeholder} on day {day}");
     }
-    let (at_ms, lookups) =
-        ("2027-01-01T23:30:00Z".parse::<Timestamp>().unwrap().as_millisecond() as u64, Lookups::default());
+    let at_ms = "2027-01-01T23:30:00Z".parse::<Timestamp>().unwrap().as_millisecond() as u64;
+    let lookups = Lookups::default();
     let values = Placeholders { at_ms, lookups: Some(&lookups), ..Placeholders::default() };
     let filled = values.fill("{date-1d} {date-1d:%d.%m.@Europe/Berlin} {date+1wd:%a|upper}", 0);
     assert_eq!(filled.unwrap(), "2026-12-31 01.01. MON");

@@ -80,7 +80,9 @@ fn a_value_is_read_before_it_is_used() {
 
 /// The last step's problem, or else its description.
 fn forecast(lines: &str, name: &str) -> String {
-    let (state, owner, steps) = (with_accounts(1), account(0), route(lines));
+    let state = with_accounts(1);
+    let owner = account(0);
+    let steps = route(lines);
     let mut plan = Plan::new(&state, &owner, example(name).map(|one| one.file), 1, START_MS).of_route(&steps);
     let mut all: Vec<_> = steps.iter().map(|step| plan.advance(&StepChange::of(step).unwrap())).collect();
     all.pop().map(|last| last.problem.unwrap_or(last.does)).unwrap()
@@ -88,7 +90,8 @@ fn forecast(lines: &str, name: &str) -> String {
 
 #[test]
 fn the_dry_run_follows_values_and_conditions() {
-    let (xml, branch) = ("read from=xml values=id=MsgId", "READ; when values=kind=pay; move folder=out");
+    let xml = "read from=xml values=id=MsgId";
+    let branch = "READ; when values=kind=pay; move folder=out";
     for (lines, name, expected) in [
         ("READ", "pay_7", "reads kind=pay, sum=7"),
         ("READ", "pay", "does not match"),

@@ -14,7 +14,8 @@ use crate::{Checker, Forecast, Plan, check_references};
 
 /// `partner0` is the sender. The next accounts are in the group `customers`, and have these numbers.
 pub(crate) fn customers(numbers: &[&str]) -> State {
-    let (mut state, name) = (with_accounts(numbers.len() + 1), GroupName::parse("customers").unwrap());
+    let mut state = with_accounts(numbers.len() + 1);
+    let name = GroupName::parse("customers").unwrap();
     let group = PutPartnerGroup {
         name: name.clone(),
         settings: Vec::new(),
@@ -37,13 +38,15 @@ pub(crate) fn customers(numbers: &[&str]) -> State {
 
 /// Saves the route `r` of an account, or without one for all customers.
 pub(crate) fn put_route(state: &mut State, owner: Option<usize>, lines: &str) {
-    let (kind, steps) = (KindPattern::parse("file.received.r").unwrap(), steps(lines));
+    let kind = KindPattern::parse("file.received.r").unwrap();
+    let steps = steps(lines);
     let command = match owner.map(account) {
         Some(account) => {
             Command::Routes(PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version: None })
         }
         None => {
-            let (route, groups) = (Route { steps, ..Route::default() }, vec![GroupName::parse("customers").unwrap()]);
+            let route = Route { steps, ..Route::default() };
+            let groups = vec![GroupName::parse("customers").unwrap()];
             let change = SharedRouteChange::Put { kind, route, groups, accounts: Vec::new(), expected_version: None };
             Command::Routes(ChangeSharedRoutes { change, now_ms: START_MS })
         }
@@ -147,7 +150,8 @@ fn without_a_group_a_file_can_name_any_account() {
 #[test]
 fn an_expired_account_gets_no_file() {
     for (expires_ms, has_expired) in [(START_MS + 1, false), (START_MS, true)] {
-        let (mut state, settings) = (customers(&["7"]), vec![StoredSetting::ExpiresMs(Some(expires_ms))]);
+        let mut state = customers(&["7"]);
+        let settings = vec![StoredSetting::ExpiresMs(Some(expires_ms))];
         let put = PutAccount { settings, ..PutAccount::new(account(1), START_MS) };
         apply(&mut state, [Command::Partners(PutAccount(put))]);
         let problem = forecast(&state, "publish variable=number={stem} group=customers", &["7.xml"]).problem;

@@ -15,7 +15,8 @@ fn ann() -> AccountName {
 
 /// The files arrive in the given order.
 fn with_files(paths: impl IntoIterator<Item = String>) -> State {
-    let (mut state, text) = (State::default(), || "node".to_owned());
+    let mut state = State::default();
+    let text = || "node".to_owned();
     let parameters = vec![(parameter_names::FORMATS.to_owned(), "0.8".to_owned())];
     state.apply(&Command::Members(CreateCluster { id: 7, name: text(), parameters, now_ms: 1 })).unwrap();
     let member = AdmitMember {
@@ -75,7 +76,8 @@ fn files_with_overlong_paths_are_skipped_and_reported() {
     let inner =
         [format!("b/{long}/one"), format!("b/{long}/two"), format!("b/{}", "y".repeat(200)), "b/near".to_owned()];
     let mut state = with_files(inner.into_iter().chain([format!("a/{long}/fits")]));
-    let (from, to) = (FilePath::parse("b").unwrap(), FilePath::parse(&format!("a/{long}/b")).unwrap());
+    let from = FilePath::parse("b").unwrap();
+    let to = FilePath::parse(&format!("a/{long}/b")).unwrap();
     let moved = MoveEntry {
         account: ann(),
         from,

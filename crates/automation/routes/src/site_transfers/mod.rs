@@ -140,7 +140,8 @@ impl SendPlan {
         values: &Placeholders<'_>,
         paths: &[FilePath],
     ) -> Result<Self, NamingError> {
-        let (folder, name) = (step.folder.as_deref().unwrap_or_default(), step.name.as_deref().unwrap_or_default());
+        let folder = step.folder.as_deref().unwrap_or_default();
+        let name = step.name.as_deref().unwrap_or_default();
         let mut files = Vec::new();
         for (one, path) in values.files.iter().zip(paths) {
             let mut path = path.clone();
@@ -150,7 +151,8 @@ impl SendPlan {
             }
             files.push(WorkFile { account: one.account.clone(), file: FileSubject { path, ..one.file } });
         }
-        let (values, mut plan) = (Placeholders { files: &files, ..*values }, Self::default());
+        let values = Placeholders { files: &files, ..*values };
+        let mut plan = Self::default();
         for index in 0..files.len() {
             let mut before = expand_commands("before_send", &site.before_send, CommandTime::Before, &values, index)?;
             before.extend(expand_commands("before", &step.before, CommandTime::Before, &values, index)?);

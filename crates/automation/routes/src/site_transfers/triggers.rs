@@ -90,8 +90,11 @@ pub(super) fn plan_triggers(
     paths: &[FilePath],
 ) -> Result<Vec<TriggerFile>, NamingError> {
     let Some(template) = step.trigger.as_deref().filter(|name| !name.is_empty()) else { return Ok(Vec::new()) };
-    let (conversion, files) = (conversion_of(step)?, paths.iter().collect::<BTreeSet<_>>());
-    let (mut triggers, mut shared, mut bytes) = (Vec::<TriggerFile>::new(), HashMap::new(), 0);
+    let conversion = conversion_of(step)?;
+    let files = paths.iter().collect::<BTreeSet<_>>();
+    let mut triggers = Vec::<TriggerFile>::new();
+    let mut shared = HashMap::new();
+    let mut bytes = 0;
     let mut written = BTreeSet::new();
     for (index, file) in paths.iter().enumerate() {
         let path = path_of(template, file, values, index)?;

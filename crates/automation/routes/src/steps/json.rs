@@ -83,7 +83,8 @@ struct KnownKind(String);
 
 impl<'de> Deserialize<'de> for KnownKind {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (kind, known) = (String::deserialize(deserializer)?, StepChange::kinds());
+        let kind = String::deserialize(deserializer)?;
+        let known = StepChange::kinds();
         if known.contains(&kind.as_str()) {
             return Ok(Self(kind));
         }

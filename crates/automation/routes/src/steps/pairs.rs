@@ -29,7 +29,8 @@ impl StepChange {
 
     /// The settings that differ from their defaults. A command or a line may contain commas, so each has a pair of its own.
     pub(crate) fn pairs(&self) -> Vec<(String, String)> {
-        let (values, mut pairs) = (without_defaults(self), Vec::new());
+        let values = without_defaults(self);
+        let mut pairs = Vec::new();
         for (name, text) in pairs_of(&values) {
             match (Syntax::of(self.kind(), &name), values[&name].as_array()) {
                 (syntax, Some(lines))

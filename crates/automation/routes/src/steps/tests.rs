@@ -42,7 +42,8 @@ fn every_setting_of_every_kind_round_trips_through_pairs_and_json() {
 #[test]
 fn every_kind_can_be_stored_and_declares_only_its_own_settings() {
     for kind in StepChange::kinds() {
-        let (declared, settings) = (StepKind::named(kind), settings_of_kind(kind).unwrap());
+        let declared = StepKind::named(kind);
+        let settings = settings_of_kind(kind).unwrap();
         let has_own_variant =
             (declared.is_basic && kind != "publish") || ["when", "scan", "on-failure"].contains(&kind);
         assert_eq!(ActionKind::named(kind).is_none(), has_own_variant, "{kind} needs a row in the model");

@@ -44,7 +44,8 @@ async fn scripted(after: &'static str, answer: String) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("icap://{}/scan", listener.local_addr().unwrap());
     tokio::spawn(async move {
-        let (mut stream, mut request) = (listener.accept().await.unwrap().0, Vec::new());
+        let mut stream = listener.accept().await.unwrap().0;
+        let mut request = Vec::new();
         while !request.ends_with(after.as_bytes()) {
             request.push(stream.read_u8().await.unwrap());
         }

@@ -119,8 +119,9 @@ impl ApiClient {
 
     /// Judges the answer to an upload. `Interrupted` means that the server may have the file.
     async fn verdict(&self, response: Response, path: &str) -> Result<String> {
-        let (status, is_html, asks_for_retry) =
-            (response.status(), is_web_page(&response), !header(&response, "retry-after").is_empty());
+        let status = response.status();
+        let is_html = is_web_page(&response);
+        let asks_for_retry = !header(&response, "retry-after").is_empty();
         let detail = self.excerpt(response).await;
         // A gateway answers with its login page and 200. Many frameworks also call a plain "OK" HTML.
         let is_page = is_html && (detail.is_empty() || detail.contains('<'));
@@ -145,7 +146,8 @@ impl ApiClient {
 
     /// The request for a delivery, and the bytes before and after the file.
     fn upload_request(&self, delivery: &Delivery) -> (RequestBuilder, [Bytes; 2]) {
-        let (settings, (folder, name)) = (&self.site.config.settings, split(&delivery.path));
+        let settings = &self.site.config.settings;
+        let (folder, name) = split(&delivery.path);
         let media_type = settings.content_type.as_deref().unwrap_or("application/octet-stream");
         let (request, around) = match settings.method.as_deref() {
             Some("put") => {
@@ -154,8 +156,8 @@ impl ApiClient {
             }
             Some("form") => {
                 // No file contains its own hash, and a repeated request has the same bytes.
-                let (boundary, field) =
-                    (hex::encode(delivery.hash.0), settings.form_field.as_deref().unwrap_or("file"));
+                let boundary = hex::encode(delivery.hash.0);
+                let field = settings.form_field.as_deref().unwrap_or("file");
                 let disposition = format!("form-data; name=\"{field}\"; filename=\"{}\"", name.replace('"', "%22"));
                 let head =
                     format!("--{boundary}\r\nContent-Disposition: {disposition}\r\nContent-Type: {media_type}\r\n\r\n");
@@ -271,8 +273,8 @@ impl SiteProtocol for ApiClient {
     /// The files have no size and no time, so `fetch` recognises them by their contents.
     fn entries<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<FolderEntries>> {
         Box::pin(async move {
-            let (mut entries, prefix) =
-                (FolderEntries::default(), if folder.is_empty() { String::new() } else { format!("{folder}/") });
+            let mut entries = FolderEntries::default();
+            let prefix = if folder.is_empty() { String::new() } else { format!("{folder}/") };
             for rest in
                 self.site.config.settings.downloads.iter().filter_map(|path| without_query(path).strip_prefix(&prefix))
             {

@@ -122,7 +122,8 @@ fn is_folder_mark(blob: Node<'_, '_>) -> bool {
 }
 
 fn read_page(root: Node<'_, '_>, prefix: &str) -> Result<(FolderEntries, Option<String>)> {
-    let (mut entries, malformed) = (FolderEntries::default(), || SiteError::malformed("Azure"));
+    let mut entries = FolderEntries::default();
+    let malformed = || SiteError::malformed("Azure");
     let blobs = children(root, "Blobs").next().ok_or_else(malformed)?;
     for node in children(blobs, "Blob").chain(children(blobs, "BlobPrefix")) {
         let is_folder = node.has_tag_name("BlobPrefix");
@@ -145,7 +146,8 @@ fn read_page(root: Node<'_, '_>, prefix: &str) -> Result<(FolderEntries, Option<
         } else if length == 0 && is_folder_mark(node) {
             entries.marks.push((name, EntryMark::FolderMark));
         } else {
-            let (modified_ms, version) = (date_ms(text_of(node, "Last-Modified")), version(text_of(node, "Etag")));
+            let modified_ms = date_ms(text_of(node, "Last-Modified"));
+            let version = version(text_of(node, "Etag"));
             entries.files.push(RemoteFile { path: name, length, modified_ms, version });
         }
     }
@@ -187,7 +189,8 @@ impl SiteProtocol for AzureClient {
 
     fn entries<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<FolderEntries>> {
         Box::pin(async move {
-            let (mut entries, mut marker) = (FolderEntries::default(), None);
+            let mut entries = FolderEntries::default();
+            let mut marker = None;
             for _ in 0..PAGES_MAX {
                 let (page, next) = self.page(folder, marker.as_deref(), PAGE_BLOBS).await?;
                 entries.files.extend(page.files);

@@ -150,7 +150,8 @@ impl AzureClient {
             builder = builder.header("content-md5", &payload.md5);
         }
         let AzureLogin::AccountKey(key) = &self.login else { return Ok(builder) };
-        let (request, account) = (copy_of(&builder)?.build().map_err(explain)?, self.site.user());
+        let request = copy_of(&builder)?.build().map_err(explain)?;
+        let account = self.site.user();
         let headers: BTreeMap<_, _> =
             request.headers().iter().map(|(name, value)| (name.as_str(), value.to_str().unwrap_or_default())).collect();
         let length = payload.map(|payload| payload.length).or_else(|| Some(request.body()?.as_bytes()?.len() as u64));
@@ -176,7 +177,8 @@ impl AzureClient {
 
 /// An answer without Azure's own headers comes from a gateway, and proves neither success nor a missing blob.
 fn error_of(response: &Response, path: &str) -> Option<SiteError> {
-    let (status, code) = (response.status(), printable(header(response, "x-ms-error-code")));
+    let status = response.status();
+    let code = printable(header(response, "x-ms-error-code"));
     if status.is_success() {
         return header(response, "x-ms-request-id").is_empty().then(|| SiteError::malformed("Azure"));
     }

@@ -85,14 +85,17 @@ impl AzureClient {
 impl ObjectSite for AzureClient {
     fn stage_parts<'a>(&'a self, delivery: &'a Delivery, source: &'a dyn Source) -> BoxFuture<'a, Result<StagedParts>> {
         Box::pin(async move {
-            let (path, block_bytes) = (&delivery.path, BLOCK_BYTES.max(delivery.length.div_ceil(BLOCKS_MAX)));
+            let path = &delivery.path;
+            let block_bytes = BLOCK_BYTES.max(delivery.length.div_ceil(BLOCKS_MAX));
             check_name(path)?;
             if delivery.length <= BLOCK_BYTES {
                 return Ok(StagedParts::Nothing);
             }
-            let (stored, mut reader) =
-                (self.uncommitted_blocks(path).await.unwrap_or_default(), reader(delivery, source).await?);
-            let (mut block, mut unread, mut ids) = (reader.next(block_bytes).await?, delivery.length, Vec::new());
+            let stored = self.uncommitted_blocks(path).await.unwrap_or_default();
+            let mut reader = reader(delivery, source).await?;
+            let mut block = reader.next(block_bytes).await?;
+            let mut unread = delivery.length;
+            let mut ids = Vec::new();
             let mut whole = Md5::new();
             while block.length > 0 {
                 block.pieces.iter().for_each(|piece| whole.update(piece));

@@ -106,7 +106,8 @@ impl FtpControl {
 
     /// Most servers reply first. The handshake waits for that reply, so that a refused command does not cost a ticket.
     async fn await_start(&mut self, socket: TcpStream) -> Result<(SiteReply, Option<io::Result<DataStream>>)> {
-        let (tls, limit) = (self.tls.clone(), self.site.timeout);
+        let tls = self.tls.clone();
+        let limit = self.site.timeout;
         let delay = if self.dialect.needs_handshake_first { Duration::ZERO } else { COURTESY_WAIT.min(limit / 2) };
         let socket = BufReader::with_capacity(BUFFER_BYTES, socket);
         let mut handshake = pin!(async move { limited(limit, tls.connect(socket)).await });
@@ -220,7 +221,8 @@ impl SiteDataConnection {
         // server closes first if it will, and the socket stays open until the final reply.
         let _ = timeout(COURTESY_WAIT, discard(&mut stream)).await;
         let _ = stream.get_mut().0.shutdown().await;
-        (self.stream, self.end) = (Some(stream), Some(DataEnd::Notified));
+        self.stream = Some(stream);
+        self.end = Some(DataEnd::Notified);
         Ok(())
     }
 }

@@ -18,7 +18,8 @@ pub(super) fn read_entries(lines: &[String], prefix: &str) -> Result<FolderEntri
     let mut entries = FolderEntries::default();
     let Some((header, lines)) = lines.split_first() else { return Ok(entries) };
     let has = |title: &str| header.split_whitespace().any(|word| word == title);
-    let (has_data_sets, has_modules) = (has("Dsname"), has("TTR"));
+    let has_data_sets = has("Dsname");
+    let has_modules = has("TTR");
     if !(has_data_sets || has_modules || has("VV.MM")) {
         return Err(SiteError::Refused(format!(
             "the listing is not one of data sets or members: {:?}; remove `data_sets` unless the server is z/OS",

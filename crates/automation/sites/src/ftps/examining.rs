@@ -105,7 +105,8 @@ impl FtpControl {
             commands.push(FtpCommandLine::new("MDTM", &full)?);
         }
         let replies = self.query(&commands).await?;
-        let (size, time) = (replies.first().ok_or_else(|| SiteError::malformed("FTP"))?, replies.get(1));
+        let size = replies.first().ok_or_else(|| SiteError::malformed("FTP"))?;
+        let time = replies.get(1);
         let has_time = time.is_some_and(SiteReply::is_positive);
         if size.refusal(&full) == PathRefusal::Missing && !has_time {
             return Ok(PathAnswer::NoFile);

@@ -30,7 +30,8 @@ fn command(verb: &'static str, argument: &str) -> Option<Vec<u8>> {
 
 /// Reads the replies of a control connection, in pieces of the given size. For tests.
 pub fn read_replies(bytes: &[u8], piece_bytes: usize) -> Result<Vec<FuzzedSiteReply>, SiteError> {
-    let (mut assembler, mut replies) = (ReplyAssembler::default(), Vec::new());
+    let mut assembler = ReplyAssembler::default();
+    let mut replies = Vec::new();
     for mut piece in bytes.chunks(piece_bytes) {
         while !piece.is_empty() {
             let (taken, reply) = assembler.feed(piece)?;

@@ -126,7 +126,8 @@ fn check_greeting(quirks: &FtpsQuirks, greeting: &SiteReply) -> Result<()> {
 }
 
 async fn ask_for_tls(quirks: &FtpsQuirks, socket: &mut TcpStream, host: Option<FtpCommandLine>) -> Result<()> {
-    let (mut stream, mut assembler) = (BufReader::new(socket), ReplyAssembler::default());
+    let mut stream = BufReader::new(socket);
+    let mut assembler = ReplyAssembler::default();
     let mut greeting = read_reply(&mut stream, &mut assembler).await?;
     while greeting.is_preliminary() {
         greeting = read_reply(&mut stream, &mut assembler).await?;

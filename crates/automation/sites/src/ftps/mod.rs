@@ -230,7 +230,8 @@ impl FileTree for FtpsSiteClient {
 
     fn rename<'a>(&'a self, from: &'a str, to: &'a str, _: bool) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let (mut control, mut repeats) = (self.control.lock().await, Repeats::default());
+            let mut control = self.control.lock().await;
+            let mut repeats = Repeats::default();
             loop {
                 match control.rename(from, to).await {
                     Err(error) if error.is_in_use() && repeats.pause(Duration::ZERO).await => {}
@@ -256,7 +257,8 @@ impl FtpControl {
     }
 
     async fn remove(&mut self, path: &str) -> Result<()> {
-        let (full, mut repeats) = (self.locate(path).await?, Repeats::default());
+        let full = self.locate(path).await?;
+        let mut repeats = Repeats::default();
         loop {
             let reply = self.ask_with("DELE", &full).await?;
             if reply.is_positive() {
@@ -270,7 +272,8 @@ impl FtpControl {
     }
 
     async fn rename(&mut self, from: &str, to: &str) -> Result<()> {
-        let (source, target) = (self.locate(from).await?, self.locate(to).await?);
+        let source = self.locate(from).await?;
+        let target = self.locate(to).await?;
         if self.has_data_sets() {
             self.check_leaves_prefix(from, &target)?;
         }

@@ -279,7 +279,8 @@ mod tests {
     use super::*;
 
     fn replies(text: &str, piece_bytes: usize) -> Result<Vec<SiteReply>> {
-        let (mut assembler, mut all) = (ReplyAssembler::default(), Vec::new());
+        let mut assembler = ReplyAssembler::default();
+        let mut all = Vec::new();
         for mut piece in text.as_bytes().chunks(piece_bytes) {
             while !piece.is_empty() {
                 let (taken, reply) = assembler.feed(piece)?;
@@ -307,7 +308,8 @@ mod tests {
 
     #[test]
     fn other_protocols_and_endless_replies_are_errors() {
-        let (line, lines) = (format!("220 {}", "a".repeat(70_000)), "220-a\r\n".repeat(10_000));
+        let line = format!("220 {}", "a".repeat(70_000));
+        let lines = "220-a\r\n".repeat(10_000);
         for text in ["SSH-2.0-OpenSSH\r\n", "2200 a\r\n", "099 a\r\n", "+22 a\r\n", &line, &lines] {
             assert!(replies(text, 4096).is_err(), "{}", printable(text));
         }

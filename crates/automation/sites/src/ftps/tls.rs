@@ -36,7 +36,8 @@ impl LoginTls {
     pub(super) fn new(config: &ClientConfig, pins: Option<&[String]>, host: &str) -> Result<Self> {
         let name = ServerName::try_from(host.to_owned())
             .map_err(|_| SiteError::Invalid(format!("{host:?} is not a valid name of a server")))?;
-        let (mut config, sessions) = (config.clone(), Arc::new(LoginSessions::default()));
+        let mut config = config.clone();
+        let sessions = Arc::new(LoginSessions::default());
         config.alpn_protocols.clear();
         if let Some(pins) = pins {
             pinning::pin(&mut config, pins);

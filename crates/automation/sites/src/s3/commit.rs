@@ -75,7 +75,8 @@ impl S3Client {
 
     async fn put_object(&self, delivery: &Delivery, source: &dyn Source, after_doubt: AfterDoubt) -> Result<()> {
         let payload = PayloadReader::new(delivery, source).await?.next(delivery.length).await?;
-        let (request, payload) = (&self.new_object(Method::PUT, delivery, ""), &payload);
+        let request = &self.new_object(Method::PUT, delivery, "");
+        let payload = &payload;
         let act = |condition: CommitCondition| async move {
             let request = condition.apply(request)?;
             self.put(&request, &delivery.path, payload, source).await.map(drop)
@@ -88,7 +89,8 @@ impl S3Client {
 
     /// An upload creates at most one object, so completing it can always be retried.
     async fn complete(&self, delivery: &Delivery, upload: MultipartUpload) -> Result<()> {
-        let (path, uploads) = (&delivery.path, &self.site.uploads);
+        let path = &delivery.path;
+        let uploads = &self.site.uploads;
         let body = upload.list_of_parts();
         let sha256 = digest(&SHA256, body.as_bytes());
         let request = &self.upload_request(Method::POST, path, &upload, "").body(body);
@@ -132,7 +134,8 @@ impl S3Client {
         after_doubt: AfterDoubt,
         act: impl Fn(CommitCondition) -> F,
     ) -> Result<(), Unpublished> {
-        let (mut repeats, mut is_uncertain) = (Repeats::default(), false);
+        let mut repeats = Repeats::default();
+        let mut is_uncertain = false;
         let mut condition = self.condition_of(delivery).await;
         loop {
             let Err(failure) = act(condition.clone()).await else { return Ok(()) };

@@ -68,11 +68,13 @@ pub(crate) fn url_of_bucket(settings: &SiteSettings, bucket: &str) -> String {
 
 impl S3Client {
     pub(crate) fn new(site: Arc<SiteContext>, bucket: &str, prefix: &str) -> Result<Self> {
-        let (settings, secret) = (&site.config.settings, site.config.secret.trim());
+        let settings = &site.config.settings;
+        let secret = site.config.secret.trim();
         if secret.is_empty() {
             return Err(SiteError::Invalid("S3 requires the site's secret to be the secret access key".into()));
         }
-        let (region, bucket_url) = (region_of(settings).to_owned(), url_of_bucket(settings, bucket));
+        let region = region_of(settings).to_owned();
+        let bucket_url = url_of_bucket(settings, bucket);
         let token = Some(site.config.further_secrets.session_token.trim().to_owned()).filter(|token| !token.is_empty());
         let credential = AwsCredential { key_id: site.user().into(), secret_key: secret.into(), token };
         let prefix = if prefix.is_empty() { String::new() } else { format!("{prefix}/") };
@@ -277,7 +279,8 @@ impl SiteProtocol for S3Client {
 
     fn entries<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<FolderEntries>> {
         Box::pin(async move {
-            let (mut entries, mut token) = (FolderEntries::default(), None);
+            let mut entries = FolderEntries::default();
+            let mut token = None;
             for _ in 0..PAGES_MAX {
                 token = self.page(folder, token.as_deref(), &mut entries).await?;
                 check_count(entries.count())?;

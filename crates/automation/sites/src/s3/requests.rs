@@ -138,7 +138,8 @@ impl S3Client {
     }
 
     pub(super) async fn accepted(&self, response: Response, path: &str) -> StoreResult<Response> {
-        let (status, pause) = (response.status(), asked_pause(&response));
+        let status = response.status();
+        let pause = asked_pause(&response);
         if status.is_success() {
             return Ok(response);
         }
@@ -149,7 +150,8 @@ impl S3Client {
 
     /// Reads the result of a long operation. Its status is sent before the work is done, so only the body shows success.
     pub(super) async fn finished(&self, response: Response, result: &'static str, path: &str) -> StoreResult<()> {
-        let (status, answer) = (response.status(), xml::read(response, self.site.timeout).await?);
+        let status = response.status();
+        let answer = xml::read(response, self.site.timeout).await?;
         let parsing = answer.parse_any(move |root| match root.tag_name().name() {
             "Error" => Ok(Some(code_and_message(root))),
             name if name == result && text_of(root, "ETag").is_empty() => {

@@ -120,7 +120,8 @@ impl S3Client {
     /// Only requests that create an object may carry these headers.
     pub(super) fn with_encryption(&self, request: RequestBuilder) -> RequestBuilder {
         let settings = &self.site.config.settings;
-        let (key, chosen) = (settings.kms_key.as_deref(), settings.encryption.as_deref());
+        let key = settings.kms_key.as_deref();
+        let chosen = settings.encryption.as_deref();
         let headers = [
             ("x-amz-server-side-encryption", chosen.or(key.and(Some("aws:kms")))),
             ("x-amz-server-side-encryption-aws-kms-key-id", key),
@@ -173,7 +174,8 @@ impl S3Client {
 
     /// Reads the whole source so that its checksum is verified, and sends the parts that the store lacks.
     async fn send_parts(&self, delivery: &Delivery, upload: &mut MultipartUpload, source: &dyn Source) -> Result<()> {
-        let (path, part_bytes) = (&delivery.path, PART_BYTES.max(delivery.length.div_ceil(PARTS_MAX)));
+        let path = &delivery.path;
+        let part_bytes = PART_BYTES.max(delivery.length.div_ceil(PARTS_MAX));
         let mut reader = PayloadReader::new(delivery, source).await?;
         for (index, offset) in (0..delivery.length).step_by(part_bytes as usize).enumerate() {
             let part = reader.next(part_bytes.min(delivery.length - offset)).await?;

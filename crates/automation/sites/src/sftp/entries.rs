@@ -89,11 +89,14 @@ fn names_in(answer: SftpAnswer, shown_folder: &str) -> Result<Vec<Listed>> {
     if answer.is_end() {
         return Ok(Vec::new());
     }
-    let (mut answer, mut names) = (answer.require(kind::NAME, shown_folder)?, Vec::new());
+    let mut answer = answer.require(kind::NAME, shown_folder)?;
+    let mut names = Vec::new();
     let count = answer.u32()? as usize;
     check_count(count)?;
     for _ in 0..count {
-        let (name, line, attributes) = (answer.string()?, answer.string()?, answer.attributes()?);
+        let name = answer.string()?;
+        let line = answer.string()?;
+        let attributes = answer.attributes()?;
         let entry_type = match (EntryType::of(&attributes), EntryType::of_line(&line)) {
             (Some(EntryType::Folder), Some(EntryType::File)) | (Some(EntryType::File), Some(EntryType::Folder)) => None,
             (of_attributes, of_line) => of_attributes.or(of_line),
@@ -146,8 +149,10 @@ impl SftpClient {
 
     /// Sends the requests in waves that double in size, so that few of them come after the end.
     async fn listed_with(&self, folder: &str, requests_max: usize) -> Result<Vec<Listed>> {
-        let (handle, mut all) = (self.open_folder(folder).await?, Vec::new());
-        let (mut requests, mut has_ended) = (FIRST_REQUESTS.min(requests_max), false);
+        let handle = self.open_folder(folder).await?;
+        let mut all = Vec::new();
+        let mut requests = FIRST_REQUESTS.min(requests_max);
+        let mut has_ended = false;
         while !has_ended {
             let wave: Vec<_> = (0..requests).map(|_| self.channel.send(handle.request(kind::READDIR))).collect();
             // Responses after the end are read too, because a server may have handled the requests in another order.

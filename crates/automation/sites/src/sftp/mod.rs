@@ -67,7 +67,8 @@ impl SftpClient {
         let settings = &site.config.settings;
         let is_serial = settings.ordered_reads && settings.files_in_flight == Some(1);
         let channel = within(site.timeout, SftpChannel::start(ssh, site.timeout, is_serial)).await??;
-        let (reads, listing_requests) = (ReadWindow::new(&channel, settings), entries::requests_max(settings));
+        let reads = ReadWindow::new(&channel, settings);
+        let listing_requests = entries::requests_max(settings);
         Ok(Self { channel, base: base.into(), host_key, reads, listing_requests })
     }
 

@@ -174,7 +174,8 @@ impl SftpChannel {
         let (requests, queue) = mpsc::unbounded_channel();
         let answered = Answered::new((0, Instant::now()).into());
         let counted = Arc::clone(&answered);
-        let (socket, activity) = (Arc::downgrade(&ssh.socket), Arc::<ChannelActivity>::default());
+        let socket = Arc::downgrade(&ssh.socket);
+        let activity = Arc::<ChannelActivity>::default();
         let tracked = Arc::clone(&activity);
         let task = tokio::spawn(async move {
             exchange(stream, queue, counted, tracked, is_serial).await;
@@ -225,7 +226,8 @@ impl SftpChannel {
 
     /// On a slow link, a request waits behind those of other files. So responses to earlier requests count as progress.
     async fn in_time(&self, mut awaited: AwaitedAnswer) -> Result<SftpAnswer> {
-        let (sent, mut since) = (self.sent.load(Ordering::Relaxed), Instant::now());
+        let sent = self.sent.load(Ordering::Relaxed);
+        let mut since = Instant::now();
         loop {
             if let Ok(answer) = timeout_at(since + self.timeout, &mut awaited).await {
                 return answer.map_err(lost);
@@ -258,7 +260,8 @@ async fn exchange(
         let mut id = 0_u32;
         while let Some((request, sender)) = queue.recv().await {
             let Ok(place) = room.acquire().await else { break };
-            let (kind, SftpRequest(mut packet)) = (request.kind(), request);
+            let kind = request.kind();
+            let SftpRequest(mut packet) = request;
             id = id.wrapping_add(1);
             set_id(&mut packet, id);
             open.lock().insert(id, (kind, sender, place));

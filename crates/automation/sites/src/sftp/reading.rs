@@ -181,7 +181,8 @@ impl PipelinedRead {
     /// Errors after the end of the file are ignored unless the file ended early, because gateways report a back-end failure only on close.
     async fn finish(&mut self, end: u64) -> Result<Option<Bytes>> {
         let Some(last_version) = &self.last_version else { return Ok(None) };
-        let (channel, file) = (Arc::clone(&self.file.channel), &mut self.file);
+        let channel = Arc::clone(&self.file.channel);
+        let file = &mut self.file;
         let examining = channel.send(file.request(kind::FSTAT));
         // A server handles the requests for one file in order, so the close need not wait for the attributes.
         let closing = (!self.window.is_ordered).then(|| file.close());

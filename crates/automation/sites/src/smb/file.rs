@@ -145,7 +145,9 @@ impl OpenFile {
     }
 
     pub(super) async fn read(self, range: Range<u64>) -> Result<Incoming> {
-        let (end, step, open) = (range.end.min(self.file.length), self.client.piece_bytes(), Arc::new(self));
+        let end = range.end.min(self.file.length);
+        let step = self.client.piece_bytes();
+        let open = Arc::new(self);
         let mut incoming = Incoming { announced_end: Some(end), ..Incoming::new(stream::empty().boxed(), None) };
         if range.start >= end {
             return open.close().await.map(|_| incoming);
@@ -169,7 +171,9 @@ impl OpenFile {
     }
 
     async fn read_at(self: Arc<Self>, offset: u64, bytes: u64) -> Result<Bytes> {
-        let (file_id, length, read_channel_info) = (self.file_id, bytes as u32, Vec::new());
+        let file_id = self.file_id;
+        let length = bytes as u32;
+        let read_channel_info = Vec::new();
         let request = ReadRequest {
             padding: 0x50,
             flags: 0,
@@ -190,7 +194,8 @@ impl OpenFile {
     }
 
     pub(super) async fn write(self, pieces: Pieces) -> Result<()> {
-        let (client, mut offset) = (&self.client, 0);
+        let client = &self.client;
+        let mut offset = 0;
         let writes = pieces.map_ok(|piece| {
             let start = offset;
             offset += piece.len() as u64;
@@ -241,7 +246,8 @@ impl Drop for OpenFile {
         if !*self.is_closed.get_mut()
             && let Ok(runtime) = tokio::runtime::Handle::try_current()
         {
-            let (client, file_id) = (self.client.clone(), self.file_id);
+            let client = self.client.clone();
+            let file_id = self.file_id;
             // The task ends with the answer or the timeout. If it fails, the end of the connection closes the file.
             runtime.spawn(async move { client.close_file("", file_id).await });
         }

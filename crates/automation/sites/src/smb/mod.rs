@@ -136,8 +136,8 @@ impl SmbClient {
                 "SMB requires a user and a password, because a guest's traffic cannot be signed".into(),
             ));
         }
-        let (stream, permit) =
-            (crate::proxy::dial(site, &address.host, address.port).await?, Arc::new(WorkPermit::current().into()));
+        let stream = crate::proxy::dial(site, &address.host, address.port).await?;
+        let permit = Arc::new(WorkPermit::current().into());
         discard_undelivered(&stream, site.timeout)?;
         stream.set_nodelay(true).map_err(|error| SiteError::Unreachable(error.to_string()))?;
         let socket = FencedSocket { stream, permit: Arc::clone(&permit) };
@@ -194,7 +194,8 @@ impl SmbClient {
     /// Waits for the next answer. Without one, the connection ends, so that no request of it takes effect much later.
     async fn in_time<T>(&self, work: impl Future<Output = Result<T>>) -> Result<T> {
         self.unfinished.fetch_add(1, Ordering::Relaxed);
-        let (mut work, begun) = (std::pin::pin!(work), tokio::time::Instant::now());
+        let mut work = std::pin::pin!(work);
+        let begun = tokio::time::Instant::now();
         // On a slow link, an answer waits behind the bytes of others.
         let deadline = || {
             self.traffic.last_received.lock().unwrap_or(begun).clamp(begun, begun + self.timeout * TIMEOUTS_MAX)
@@ -252,7 +253,8 @@ impl SiteProtocol for SmbClient {
             let mut reader = self
                 .ask(folder, self.tree.open_directory_reader(self.connection.clone(), &self.located(folder)?))
                 .await?;
-            let (mut entries, mut count) = (FolderEntries::default(), 0);
+            let mut entries = FolderEntries::default();
+            let mut count = 0;
             while let Some(batch) = self.ask(folder, reader.next_batch()).await? {
                 count += batch.len().max(1);
                 check_count(count)?;
@@ -344,8 +346,9 @@ impl FileTree for SmbClient {
 
     fn rename<'a>(&'a self, from: &'a str, to: &'a str, replaces: bool) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let (old, new, options) =
-                (self.located(from)?, self.located(to)?, RenameOptions::new().replace_if_exists(replaces));
+            let old = self.located(from)?;
+            let new = self.located(to)?;
+            let options = RenameOptions::new().replace_if_exists(replaces);
             // Samba would replace a file that another program is writing.
             if replaces {
                 match OpenFile::open(self, to, None).await {

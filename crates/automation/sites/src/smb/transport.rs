@@ -44,8 +44,8 @@ struct MessageReader(Mutex<ReadHalf<FencedSocket>>, Arc<SmbTraffic>);
 /// exchanged.
 pub(super) async fn negotiate(socket: FencedSocket, host: &str, traffic: &Arc<SmbTraffic>) -> smb2::Result<Connection> {
     let (reader, writer) = tokio::io::split(socket);
-    let (writer, reader) =
-        (MessageWriter(writer.into(), traffic.clone()), MessageReader(reader.into(), traffic.clone()));
+    let writer = MessageWriter(writer.into(), traffic.clone());
+    let reader = MessageReader(reader.into(), traffic.clone());
     let mut connection = Connection::from_transport(Box::new(writer), Box::new(reader), host);
     connection.set_compression_requested(false);
     // The site's own timeout applies instead.
@@ -64,7 +64,8 @@ pub(super) async fn negotiate(socket: FencedSocket, host: &str, traffic: &Arc<Sm
 }
 
 fn amended_offer(negotiate: &[u8]) -> smb2::Result<Vec<u8>> {
-    let (mut original, mut amended) = (ReadCursor::new(negotiate), WriteCursor::new());
+    let mut original = ReadCursor::new(negotiate);
+    let mut amended = WriteCursor::new();
     amended.write_bytes(original.read_bytes(Header::SIZE)?);
     let mut offer = NegotiateRequest::unpack(&mut original)?;
     // Without this capability, Samba chooses no cipher.
@@ -103,7 +104,8 @@ impl TransportReceive for MessageReader {
         if length > MESSAGE_BYTES_MAX {
             return Err(io::Error::other("the response is not valid SMB").into());
         }
-        let (mut message, mut body) = (Vec::with_capacity(length), (&mut *reader).take(length as u64));
+        let mut message = Vec::with_capacity(length);
+        let mut body = (&mut *reader).take(length as u64);
         while message.len() < length {
             if body.read_buf(&mut message).await? == 0 {
                 return Err(smb2::Error::Disconnected);

@@ -94,7 +94,8 @@ impl WebDavClient {
 
     /// Servers built on sabre/dav, such as Nextcloud, explain an error in the response body.
     async fn refusal(&self, response: Response, path: &str) -> SiteError {
-        let (status, mut detail) = (response.status(), String::new());
+        let status = response.status();
+        let mut detail = String::new();
         if status != StatusCode::NOT_FOUND && header(&response, "content-type").contains("xml") {
             let message = self.site.http.xml(response, "error", |root| Ok(printable(text_of(root, "message")))).await;
             detail.extend(message.ok().filter(|text| !text.is_empty()).map(|text| format!(" ({text})")));
@@ -126,7 +127,8 @@ impl WebDavClient {
     /// Returns the entries with their paths on the server, or `None` if the server does not support WebDAV.
     async fn properties(&self, path: &str, depth: &str) -> Result<Option<Multistatus>> {
         let request = self.request("PROPFIND", path).header("depth", depth).header("content-type", "application/xml");
-        let (request, mut repeats) = (request.body(PROPERTIES), Repeats::default());
+        let request = request.body(PROPERTIES);
+        let mut repeats = Repeats::default();
         let shown = if path.is_empty() { &self.base } else { path };
         loop {
             let response = self.exchange(&request, true).await?;

@@ -35,7 +35,8 @@ impl FailedEntry {
 }
 
 pub(super) fn describe(path: &str, length: &str, modified: &str, etag: &str) -> RemoteFile {
-    let (length, modified_ms) = (length.trim().parse().unwrap_or(0), date_ms(modified).filter(|time_ms| *time_ms > 0));
+    let length = length.trim().parse().unwrap_or(0);
+    let modified_ms = date_ms(modified).filter(|time_ms| *time_ms > 0);
     // Apache marks a file's ETag as weak during the first second after a change.
     let etag = printable(etag.trim_start_matches("W/").trim_matches('"'));
     let version = format!("{length}-{}-{etag}", modified_ms.unwrap_or_default());
@@ -79,10 +80,12 @@ fn failure_of(response: Node<'_, '_>) -> Option<StatusCode> {
 }
 
 pub(super) fn read_multistatus(root: Node<'_, '_>, asked: &str) -> Result<Multistatus> {
-    let (mut entries, mut failed) = (FolderEntries::default(), Vec::new());
+    let mut entries = FolderEntries::default();
+    let mut failed = Vec::new();
     for node in children(root, "response") {
         check_count(entries.count() + failed.len())?;
-        let (href, is_folder) = (text_of(node, "href").trim(), elements(node, "collection").next().is_some());
+        let href = text_of(node, "href").trim();
+        let is_folder = elements(node, "collection").next().is_some();
         let Some(path) = path_on_server(href, asked) else {
             let name = printable(split(href.trim_end_matches('/')).1);
             entries.unusable.push((name, is_folder, "the name is not UTF-8; ask the partner to rename it".into()));

@@ -54,7 +54,8 @@ async fn send(session: &Session, file: &TestFile) -> Result<String, CommitError>
 
 #[tokio::test]
 async fn a_file_arrives_by_each_method() -> Result<()> {
-    let (server, file) = (Nginx::start(LOCATIONS).await?, TestFile::new("ü\".xml", 300_000));
+    let server = Nginx::start(LOCATIONS).await?;
+    let file = TestFile::new("ü\".xml", 300_000);
     let put = api(&server, "", |site| site.method = Some("put".into())).await?;
     send(&put, &file).await?;
     fails(send(&put, &TestFile::new("ü\".xml", 5)).await, "already exists");
@@ -72,7 +73,8 @@ async fn a_file_arrives_by_each_method() -> Result<()> {
     );
 
     let echo = api(&server, "echo/", |site| (site.user, site.secret_header) = (None, Some("X-API-Key".into()))).await?;
-    let (first, other) = (TestFile::new("ü", 1), TestFile::new("ü", 2));
+    let first = TestFile::new("ü", 1);
+    let other = TestFile::new("ü", 2);
     let answer = send(&echo, &first).await?;
     assert!(
         answer.contains("(/echo/|…|application/octet-stream|attachment; filename=\"_\"; filename*=UTF-8''%C3%BC|"),
@@ -84,7 +86,8 @@ async fn a_file_arrives_by_each_method() -> Result<()> {
 
 #[tokio::test]
 async fn only_a_clear_refusal_counts_as_not_delivered() -> Result<()> {
-    let (server, file) = (Nginx::start(LOCATIONS).await?, TestFile::new("a", 9));
+    let server = Nginx::start(LOCATIONS).await?;
+    let file = TestFile::new("a", 9);
     for (path, expected) in [
         ("invalid", "fails"),
         ("none", "fails"),
@@ -121,7 +124,8 @@ async fn only_a_clear_refusal_counts_as_not_delivered() -> Result<()> {
 
 #[tokio::test]
 async fn a_revoked_token_is_replaced_once() -> Result<()> {
-    let (server, file) = (Nginx::start(LOCATIONS).await?, TestFile::new("a", 9));
+    let server = Nginx::start(LOCATIONS).await?;
+    let file = TestFile::new("a", 9);
     let url = Some(format!("https://127.0.0.1:{}/token", server.port));
     let session = api(&server, "oauth", |site| {
         (site.user, site.oauth_token_url, site.oauth_client_id) = (None, url, Some("ft".into()))

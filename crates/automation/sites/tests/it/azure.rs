@@ -18,7 +18,8 @@ fn site(port: u16, prefix: &str, secret: &str) -> SiteConfig {
 #[tokio::test]
 async fn azurite_conforms_with_a_key_and_with_a_signature() -> Result<()> {
     let server = Azurite::start().await?;
-    let (port, relay) = (server.port, CuttingRelay::start(server.port).await?);
+    let port = server.port;
+    let relay = CuttingRelay::start(server.port).await?;
     let session = connect(site(relay.port, "by key", Azurite::KEY)).await?;
     conformance::check(&session, CommitOutcome::Unknown).await?;
     conformance::check_cuts(&session, &relay, true).await?;
@@ -36,7 +37,9 @@ async fn azurite_conforms_with_a_key_and_with_a_signature() -> Result<()> {
     // Without the right to read, only the condition protects a taken name.
     let blind = || Azurite::signature("wc").map(|signature| site(port, "by key", &signature));
     assert!(test(blind()?).await?.contains("until 2099-01-01T00:00:00Z, but denies listing"));
-    let (session, new, taken) = (connect(blind()?).await?, TestFile::new("new", 7), TestFile::new("large", 7));
+    let session = connect(blind()?).await?;
+    let new = TestFile::new("new", 7);
+    let taken = TestFile::new("large", 7);
     assert!(session.commit(session.stage(&new.delivery, &new).await?, &new).await?.contains("not compared"));
     let refused = session.commit(session.stage(&taken.delivery, &taken).await?, &taken).await;
     assert!(matches!(refused, Err(CommitError::NotDone(SiteError::Exists(_)))), "{refused:?}");

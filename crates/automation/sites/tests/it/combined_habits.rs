@@ -34,7 +34,8 @@ async fn download_of(length: usize, kind: ServerKind, habits: &[Habit]) -> Resul
     let server = HabitServer::start(kind, habits).await?;
     server.put("box/file", vec![1_u8; length]);
     let session = session(&server, false, false).await?;
-    let (listed, seen) = (session.list("", false).await?.remove(0), session.stat("file").await?);
+    let listed = session.list("", false).await?.remove(0);
+    let seen = session.stat("file").await?;
     Ok(session.download(&listed, seen).chunks.try_collect::<Vec<_>>().await?.concat().len())
 }
 
@@ -61,7 +62,8 @@ async fn a_link_to_its_own_folder_is_not_followed_if_listings_lack_types() -> Re
 #[tokio::test]
 async fn a_visible_file_with_a_failed_block_is_incomplete_regardless_of_size() -> Result<()> {
     let server = HabitServer::start(ServerKind::Sftp, &[fault(Operation::Write, 0, Error(0, ""))]).await?;
-    let (session, file) = (session(&server, false, true).await?, TestFile::new("file", 40_000));
+    let session = session(&server, false, true).await?;
+    let file = TestFile::new("file", 40_000);
     let outcome = session.commit(session.stage(&file.delivery, &file).await?, &file).await;
     assert!(matches!(outcome, Err(CommitError::Unknown(SiteError::Incomplete(_)))), "{outcome:?}");
     Ok(())
@@ -70,7 +72,8 @@ async fn a_visible_file_with_a_failed_block_is_incomplete_regardless_of_size() -
 #[tokio::test]
 async fn collection_of_a_temporary_file_is_detected_after_a_lost_connection() -> Result<()> {
     let habits = [Habit::CollectsAtClosing, fault(Operation::Stat, 1, Disconnect)];
-    let (server, file) = (HabitServer::start(ServerKind::Sftp, &habits).await?, TestFile::new("file", 10));
+    let server = HabitServer::start(ServerKind::Sftp, &habits).await?;
+    let file = TestFile::new("file", 10);
     fails(session(&server, true, false).await?.stage(&file.delivery, &file).await, "the partner may have taken it");
     Ok(())
 }
@@ -100,7 +103,8 @@ async fn a_web_page_or_partial_body_is_not_mistaken_for_the_file() {
 async fn a_confirmed_rename_that_had_no_effect_is_not_a_delivery() -> Result<()> {
     for kind in [ServerKind::Sftp, ServerKind::WebDav] {
         let server = HabitServer::start(kind, &[Habit::Pretends(Operation::Rename)]).await?;
-        let (session, file) = (session(&server, false, false).await?, TestFile::new("file", 10));
+        let session = session(&server, false, false).await?;
+        let file = TestFile::new("file", 10);
         let outcome = session.commit(session.stage(&file.delivery, &file).await?, &file).await;
         assert!(matches!(outcome, Err(CommitError::Unknown(_))), "{outcome:?}");
     }
@@ -140,12 +144,15 @@ async fn early_eof_followed_by_a_failed_close_is_an_error_even_on_a_mailbox_serv
 
 /// Downloads a file over SFTP, and checks the bytes received. Returns their number, and whether the end was only assumed.
 async fn ending(length: usize, ordered_reads: bool, habits: &[Habit]) -> Result<(usize, bool)> {
-    let (server, file) = (HabitServer::start(ServerKind::Sftp, habits).await?, TestFile::new("file", length));
+    let server = HabitServer::start(ServerKind::Sftp, habits).await?;
+    let file = TestFile::new("file", length);
     server.put("box/file", file.bytes.clone());
     let mut site = config(server.url(), HabitServer::USER, HabitServer::PASSWORD);
-    (site.settings.host_keys, site.settings.ordered_reads) = (server.host_keys(), ordered_reads);
+    site.settings.host_keys = server.host_keys();
+    site.settings.ordered_reads = ordered_reads;
     let session = connect(site).await?;
-    let (listed, seen) = (session.list("", false).await?.remove(0), session.stat("file").await?);
+    let listed = session.list("", false).await?.remove(0);
+    let seen = session.stat("file").await?;
     let download = session.download(&listed, seen);
     let received = download.chunks.try_collect::<Vec<_>>().await?.concat();
     assert!(file.bytes.starts_with(&received), "{habits:?}");
@@ -168,7 +175,8 @@ async fn ordered_reads_get_the_whole_file_and_prove_its_end() -> Result<()> {
 
 #[tokio::test]
 async fn the_end_of_a_file_that_disappears_after_its_listed_size_is_only_assumed() -> Result<()> {
-    let (removed, cut) = (Habit::VanishesAtOffset(50_000), fault(Operation::Read, 2, Disconnect));
+    let removed = Habit::VanishesAtOffset(50_000);
+    let cut = fault(Operation::Read, 2, Disconnect);
     for (length, ordered_reads, habits, received) in [
         (100_000, true, &[TOO_SMALL, removed][..], 65_536),
         (100_000, true, &[TOO_SMALL, removed, Habit::ShortReads], 52_768),
@@ -193,7 +201,8 @@ async fn the_probe_fails_if_the_site_changes_the_contents() -> Result<()> {
 #[tokio::test]
 async fn a_rename_that_returns_a_generic_failure_has_an_unknown_outcome() -> Result<()> {
     let server = HabitServer::start(ServerKind::Sftp, &[fault(Operation::Rename, 0, Error(0, ""))]).await?;
-    let (session, file) = (session(&server, false, false).await?, TestFile::new("file", 10));
+    let session = session(&server, false, false).await?;
+    let file = TestFile::new("file", 10);
     let outcome = session.commit(session.stage(&file.delivery, &file).await?, &file).await;
     assert!(matches!(outcome, Err(CommitError::Unknown(_))), "{outcome:?}");
     Ok(())

@@ -22,12 +22,14 @@ async fn deliver(session: &Session, file: &TestFile) -> Result<String> {
 
 /// Tries each kind of change after the permit has lapsed, as a poll does that a freeze has interrupted. The connection is a reused one.
 async fn change_without_permit(config: SiteConfig) -> Result<()> {
-    let (site, file) = (Site::new(config)?, TestFile::new("new", 10));
+    let site = Site::new(config)?;
+    let file = TestFile::new("new", 10);
     drop(site.connect().await?);
     for change in 0..3 {
         // The worker's own check is made here, and passes: only the checks of the clients remain.
         let lapses = Arc::new(AtomicU32::new(0));
-        let (shared, polling) = (Arc::clone(&lapses), Arc::new(AtomicU32::new(0)));
+        let shared = Arc::clone(&lapses);
+        let polling = Arc::new(AtomicU32::new(0));
         let in_poll = Arc::clone(&polling);
         let permit = WorkPermit::new(move || in_poll.swap(0, SeqCst) == 1 || shared.load(SeqCst) == 0);
         let mut step = std::pin::pin!(permit.run(async {
@@ -122,7 +124,8 @@ async fn a_late_move_over_webdav_spares_the_next_file() -> Result<()> {
 async fn a_server_without_conditions_still_deletes_and_replaces() -> Result<()> {
     for kind in [ServerKind::WebDav, ServerKind::S3] {
         let server = HabitServer::start(kind, &[Habit::RejectsConditions]).await?;
-        let (session, mut file) = (connect(config_of(&server)).await?, TestFile::new("a", 10));
+        let session = connect(config_of(&server)).await?;
+        let mut file = TestFile::new("a", 10);
         server.put("box/a", "old");
         file.delivery.replaces = true;
         assert_eq!(file.send(&session).await?.length, 10);
@@ -139,7 +142,8 @@ async fn a_server_without_conditions_still_deletes_and_replaces() -> Result<()> 
 #[tokio::test]
 async fn a_late_completion_of_an_upload_to_a_bucket_spares_a_newer_object() -> Result<()> {
     let server = HabitServer::start(ServerKind::S3, &[]).await?;
-    let (session, mut file) = (connect(config_of(&server)).await?, TestFile::new("a", (8 << 20) + 1));
+    let session = connect(config_of(&server)).await?;
+    let mut file = TestFile::new("a", (8 << 20) + 1);
     server.put("box/a", "old");
     file.delivery.replaces = true;
     let staged = session.stage(&file.delivery, &file).await?;

@@ -68,7 +68,8 @@ async fn nothing_outside_the_roots_is_accessible() -> Result<()> {
 #[tokio::test]
 async fn a_damaged_temporary_file_is_sent_again() -> Result<()> {
     let root = tempfile::tempdir()?;
-    let (session, file) = (connect(site(root.path(), "")).await?, TestFile::new("file", 1000));
+    let session = connect(site(root.path(), "")).await?;
+    let file = TestFile::new("file", 1000);
     session.stage(&file.delivery, &file).await?;
     let temporary = std::fs::read_dir(&root)?.next().unwrap()?.path();
     for length in [10, 1000, 2000] {
@@ -86,7 +87,8 @@ async fn transfer_rate_and_connection_count_are_limited() -> Result<()> {
     config.settings.max_connections = Some(1);
     config.settings.max_rate = Some("1MB".parse().unwrap());
     let site = Site::new(config)?;
-    let (session, start) = (site.connect().await?, Instant::now());
+    let session = site.connect().await?;
+    let start = Instant::now();
     let file = TestFile::new("file", 300_000).send(&session).await?;
     assert!(start.elapsed().as_millis() >= 500);
     let reading = session.read(&file, 0..1);

@@ -70,7 +70,8 @@ async fn vsftpd_conforms_with_implicit_tls_behind_nat_and_a_proxy() -> Result<()
     fs::set_permissions(server.root.join("in box"), fs::Permissions::from_mode(0o777))?;
     let mut site = site(format!("ftps://127.0.0.1:{}/in box", server.port), &server.authority);
     site.settings.proxy = Some(format!("http://127.0.0.1:{}", proxy.port));
-    (site.settings.skip_epsv, site.settings.skip_temporary_name) = (true, true);
+    site.settings.skip_epsv = true;
+    site.settings.skip_temporary_name = true;
     site.settings.read_back = true;
     conformance::check(&connect(site).await?, CommitOutcome::Unknown).await
 }
@@ -147,7 +148,8 @@ async fn vsftpd_is_trusted_by_its_pin_and_mistakes_are_explained() -> Result<()>
 #[tokio::test]
 async fn vsftpd_gets_a_file_whose_earlier_upload_still_holds_its_lock() -> Result<()> {
     let deliver = async |written: u64, options: &str, files: usize| {
-        let (server, mut file) = (Vsftpd::start_with(options).await?, TestFile::new("locked", 1000));
+        let server = Vsftpd::start_with(options).await?;
+        let mut file = TestFile::new("locked", 1000);
         let site = || explicit(server.port, &server.authority);
         file.delivery.generation = 1;
         assert!(connect(site()).await?.stage(&file.delivery, &file).await?.is_new_upload);
@@ -167,7 +169,8 @@ async fn vsftpd_gets_a_file_whose_earlier_upload_still_holds_its_lock() -> Resul
 #[tokio::test]
 async fn vsftpd_keeps_its_logins_for_later_steps() -> Result<()> {
     let server = Vsftpd::start_with(STRICT).await?;
-    let (site, pool) = (Site::new(explicit(server.port, &server.authority))?, ConnectionPool::new(4, || ()));
+    let site = Site::new(explicit(server.port, &server.authority))?;
+    let pool = ConnectionPool::new(4, || ());
     for step in 0..3 {
         let mut slot = pool.slot().await;
         assert_eq!(site.check_idle_connection(&mut slot).await, step > 0);
@@ -211,7 +214,8 @@ async fn vsftpd_with_one_passive_port_gets_a_whole_wave_in_any_order() -> Result
     config.settings.any_order = true;
     let session = Site::new(config)?.connect_in(ConnectionPool::new(4, || ()).slot().await).await?;
     assert_eq!(session.deliveries_in_flight(3).await?, 3);
-    let (files, mut staged) = (["a", "b", "c"].map(|name| TestFile::new(name, 10)), Vec::new());
+    let files = ["a", "b", "c"].map(|name| TestFile::new(name, 10));
+    let mut staged = Vec::new();
     for file in &files {
         staged.push((session.stage(&file.delivery, file).await?, file as _));
     }
@@ -238,7 +242,8 @@ async fn proftpd_conforms_and_shows_no_unusual_habits() -> Result<()> {
 async fn proftpd_gets_more_uploads_than_it_issues_tickets() -> Result<()> {
     let server = Proftpd::start("").await?;
     let config = changed(explicit(server.port, &server.authority), |site| site.settings.skip_checksum = true);
-    let (site, pool) = (Site::new(config)?, ConnectionPool::new(1, || ()));
+    let site = Site::new(config)?;
+    let pool = ConnectionPool::new(1, || ());
     let session = site.connect_in(pool.slot().await).await?;
     for number in 0..8 {
         let file = TestFile::new(&number.to_string(), 700_000);
@@ -251,7 +256,8 @@ async fn proftpd_gets_more_uploads_than_it_issues_tickets() -> Result<()> {
 
 #[tokio::test]
 async fn proftpd_is_read_from_the_start_if_it_refuses_an_offset() -> Result<()> {
-    let (server, file) = (Proftpd::start("AllowRetrieveRestart off").await?, TestFile::new("a", 100_000));
+    let server = Proftpd::start("AllowRetrieveRestart off").await?;
+    let file = TestFile::new("a", 100_000);
     fs::write(server.root.join("a"), &file.bytes)?;
     let session = connect(explicit(server.port, &server.authority)).await?;
     let listed = session.list("", false).await?;
@@ -283,7 +289,8 @@ async fn start_impostor(certificate: &Path, key: &Path) -> Result<u16> {
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(identity)));
-    let (acceptor, listener) = (TlsAcceptor::from(Arc::new(config)), TcpListener::bind("127.0.0.1:0").await?);
+    let acceptor = TlsAcceptor::from(Arc::new(config));
+    let listener = TcpListener::bind("127.0.0.1:0").await?;
     let port = listener.local_addr()?.port();
     tokio::spawn(async move {
         while let Ok((socket, _)) = listener.accept().await {
@@ -305,7 +312,8 @@ async fn vsftpd_is_trusted_by_the_pin_of_an_old_certificate() -> Result<()> {
         for skip_tls13 in [false, true] {
             let pinning = |url: String| {
                 let mut site = site(url, "");
-                (site.settings.certificates, site.settings.skip_tls13) = (vec![pin.clone()], skip_tls13);
+                site.settings.certificates = vec![pin.clone()];
+                site.settings.skip_tls13 = skip_tls13;
                 site
             };
             let tested = test(pinning(format!("ftpes://127.0.0.1:{}", server.port))).await;

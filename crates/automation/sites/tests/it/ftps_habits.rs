@@ -55,7 +55,8 @@ async fn without_sizes_a_listing_shows_that_a_name_is_taken() -> Result<()> {
 
 #[tokio::test]
 async fn an_interrupted_upload_and_a_cut_download_resume() -> Result<()> {
-    let ((server, session), file) = (start("", &[]).await?, TestFile::new("large", 3_000_000));
+    let (server, session) = start("", &[]).await?;
+    let file = TestFile::new("large", 3_000_000);
     server.arm(FtpFault::FailedUpload)?;
     assert!(session.stage(&file.delivery, &file).await.is_err_and(|error| error.is_retryable()));
     file.send(&session).await?;
@@ -82,7 +83,8 @@ async fn a_cut_download_fails_if_no_time_proves_that_the_file_is_the_same() -> R
 #[tokio::test]
 async fn a_forgotten_control_connection_repeats_no_transfer() -> Result<()> {
     let server = Pyftpdlib::start("", &[]).await?;
-    let (session, file) = (connect_impatiently(&server).await?, TestFile::new("a", 300_000));
+    let session = connect_impatiently(&server).await?;
+    let file = TestFile::new("a", 300_000);
     server.arm(FtpFault::ForgottenControl)?;
     file.send(&session).await?;
     assert_eq!((server.count("STOR")?, server.count("PASS")?), (1, 2));

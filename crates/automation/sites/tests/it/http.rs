@@ -60,7 +60,9 @@ async fn certificate_and_password_are_checked() -> Result<()> {
 
 #[tokio::test]
 async fn wrong_checksums_and_deep_xml_are_rejected() -> Result<()> {
-    let (wrong, open, close) = ("A".repeat(43), "<a b='/>'>".repeat(100), "</a>".repeat(100));
+    let wrong = "A".repeat(43);
+    let open = "<a b='/>'>".repeat(100);
+    let close = "</a>".repeat(100);
     let server = Nginx::start(&format!(
         "add_header Repr-Digest sha-256=:{wrong}=:;
          location /deep {{ return 207 \"<multistatus>{open}{close}</multistatus>\"; }}"

@@ -181,7 +181,8 @@ fn encryption_settings_are_checked() {
         ("s3://b", None, Some("two\nlines"), Some("kms_key")),
         ("https://b", None, Some("alias/a"), Some("kms_key")),
     ] {
-        let (encryption, kms_key) = (encryption.map(str::to_owned), kms_key.map(str::to_owned));
+        let encryption = encryption.map(str::to_owned);
+        let kms_key = kms_key.map(str::to_owned);
         let settings = SiteSettings { user: Some("id".into()), encryption, kms_key, ..SiteSettings::default() };
         assert_eq!(check_site(&[url.into()], &settings).err().map(|(field, _)| field), wrong, "{settings:?}");
     }

@@ -45,7 +45,8 @@ async fn a_silently_dropped_connection_is_replaced_before_it_is_used() -> Result
     let site = Site::new(changed(site, |site| site.settings.timeout = Some("1h".parse().unwrap())))?;
     drop((site.connect().await?, site.connect().await?));
     relay.silence_connections();
-    let (session, file) = (site.connect().await?, TestFile::new("a", 10));
+    let session = site.connect().await?;
+    let file = TestFile::new("a", 10);
     assert_eq!(read(&session, &file.send(&session).await?, 0..10).await?, file.bytes);
     assert_eq!((relay.counts().total, relay.counts().open), (3, 1));
     Ok(())
@@ -72,9 +73,11 @@ impl Source for StallingSource {
 #[tokio::test]
 async fn the_connection_of_an_interrupted_step_is_not_reused() -> Result<()> {
     let (_sshd, relay, site) = start().await?;
-    let (site, file) = (Site::new(site)?, TestFile::new("a", 10));
+    let site = Site::new(site)?;
+    let file = TestFile::new("a", 10);
     assert!(site.connect().await?.stat("a").now_or_never().is_none(), "the request has been sent, and has no answer");
-    let (session, source) = (site.connect().await?, StallingSource(Default::default()));
+    let session = site.connect().await?;
+    let source = StallingSource(Default::default());
     assert_eq!(relay.counts().total, 2);
     tokio::select! {
         _ = session.stage(&file.delivery, &source) => panic!("the source stalls"),
@@ -89,7 +92,8 @@ async fn the_connection_of_an_interrupted_step_is_not_reused() -> Result<()> {
 #[tokio::test]
 async fn idle_connections_count_against_the_capacity_and_belong_to_their_settings() -> Result<()> {
     let (sshd, _relay, site) = start().await?;
-    let (pool, site) = (ConnectionPool::new(2, || ()), Site::new(site)?);
+    let pool = ConnectionPool::new(2, || ());
+    let site = Site::new(site)?;
     let connect = async || site.connect_in(pool.slot().await).await;
     let sessions = (connect().await?, connect().await?);
     assert!(pool.slot_within(Duration::ZERO).await.is_none() && pool.is_congested());

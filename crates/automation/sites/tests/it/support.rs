@@ -178,7 +178,8 @@ impl CuttingRelay {
     async fn serve(self: Arc<Self>, mut client: TcpStream, target: u16) -> io::Result<()> {
         let mut server = TcpStream::connect(("127.0.0.1", target)).await?;
         client.set_nodelay(true).and(server.set_nodelay(true))?;
-        let (client, server) = (client.split(), server.split());
+        let client = client.split();
+        let server = server.split();
         tokio::select! {
             result = self.up.copy(client.0, server.1) => result,
             result = self.down.copy(server.0, client.1) => result,

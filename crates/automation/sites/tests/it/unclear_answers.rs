@@ -146,8 +146,8 @@ async fn a_failed_listing_does_not_make_a_name_free() -> Result<()> {
 #[tokio::test]
 async fn a_web_page_does_not_confirm_an_upload() -> Result<()> {
     for kind in [ServerKind::S3, ServerKind::WebDav] {
-        let (server, file) =
-            (HabitServer::start(kind, &[storage_away(Operation::Write)]).await?, TestFile::new("a", 10));
+        let server = HabitServer::start(kind, &[storage_away(Operation::Write)]).await?;
+        let file = TestFile::new("a", 10);
         let site = changed(config_of(&server), |site| site.settings.skip_temporary_name = kind == ServerKind::WebDav);
         let session = connect(site).await?;
         let outcome = session.commit(session.stage(&file.delivery, &file).await?, &file).await;

@@ -32,7 +32,8 @@ async fn a_large_file_is_read_back_beside_its_upload_or_else_afterwards() -> Res
         (&[Habit::ResemblesOpenSsh, Habit::FrozenTime], false),
         (&[Habit::ResemblesOpenSsh, Habit::LimitsHandles(1)], false),
     ] {
-        let ((server, session), file) = (start(habits).await?, TestFile::new("file", LARGE_BYTES));
+        let (server, session) = start(habits).await?;
+        let file = TestFile::new("file", LARGE_BYTES);
         let proof = session.commit(session.stage(&file.delivery, &file).await?, &file).await?;
         let ledger = server.ledger();
         assert_eq!(proof, "size and SHA-256 compared");
@@ -68,7 +69,8 @@ async fn openssh_returns_a_large_file_once_and_during_its_upload() -> Result<()>
     let relay = CuttingRelay::start(server.port).await?;
     let site = config(format!("sftp://127.0.0.1:{}", relay.port), Sshd::USER, Sshd::PASSWORD);
     let session = connect(changed(site, |site| site.settings.host_keys = vec![server.fingerprint.clone()])).await?;
-    let (whole, cut) = (TestFile::new("whole", 3_000_000), TestFile::new("cut", 8_000_000));
+    let whole = TestFile::new("whole", 3_000_000);
+    let cut = TestFile::new("cut", 8_000_000);
     whole.send(&session).await?;
     assert!((3_000_000..3_500_000).contains(&relay.down.bytes.swap(0, SeqCst)));
     relay.up.cut_after(7_000_000);
@@ -107,9 +109,11 @@ async fn a_folder_that_the_partner_has_removed_is_created_again() -> Result<()> 
 async fn a_server_that_takes_one_request_at_a_time_works_with_the_settings_for_it() -> Result<()> {
     let server = HabitServer::start(ServerKind::Sftp, &[Habit::ResemblesOpenSsh, Habit::OneRequestAtATime]).await?;
     let mut site = config(server.url(), HabitServer::USER, HabitServer::PASSWORD);
-    (site.settings.host_keys, site.settings.files_in_flight, site.settings.ordered_reads) =
-        (server.host_keys(), Some(1), true);
-    let (session, file) = (connect(site).await?, TestFile::new("file", 100_000));
+    site.settings.host_keys = server.host_keys();
+    site.settings.files_in_flight = Some(1);
+    site.settings.ordered_reads = true;
+    let session = connect(site).await?;
+    let file = TestFile::new("file", 100_000);
     let sent = file.send(&session).await?;
     assert!(session.list("", false).await?.contains(&sent));
     assert!(session.download(&sent, None).chunks.try_collect::<Vec<_>>().await?.concat() == file.bytes);
@@ -122,7 +126,8 @@ async fn a_server_that_takes_one_request_at_a_time_works_with_the_settings_for_i
 async fn with_in_order_the_time_of_a_large_file_is_not_set_back() -> Result<()> {
     let server = HabitServer::start(ServerKind::Sftp, &[Habit::ResemblesOpenSsh]).await?;
     let mut site = config(server.url(), HabitServer::USER, HabitServer::PASSWORD);
-    (site.settings.host_keys, site.settings.in_order) = (server.host_keys(), true);
+    site.settings.host_keys = server.host_keys();
+    site.settings.in_order = true;
     let session = connect(site).await?;
     let first = TestFile::new("first", 10).send(&session).await?;
     let second = TestFile::new("second", LARGE_BYTES).send(&session).await?;

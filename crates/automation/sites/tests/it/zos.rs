@@ -13,7 +13,8 @@ use crate::support::{TestFile, changed, config, config_of, connect, fails, test}
 
 fn site_of(server: &ZosServer) -> SiteConfig {
     changed(config(server.url(), HabitServer::USER, HabitServer::PASSWORD), |site| {
-        (site.settings.certificates, site.settings.data_sets) = (server.certificates(), true);
+        site.settings.certificates = server.certificates();
+        site.settings.data_sets = true;
     })
 }
 
@@ -208,7 +209,8 @@ async fn other_sites_never_ignore_a_command_or_the_type() -> Result<()> {
         (ServerKind::Ftps, &["SITE A"][..], false, "500 Unknown command"),
         (ServerKind::Ftps, &[][..], true, "needs a site with `data_sets`"),
     ] {
-        let (server, mut file) = (HabitServer::start(kind, &[]).await?, TestFile::new("a", 10));
+        let server = HabitServer::start(kind, &[]).await?;
+        let mut file = TestFile::new("a", 10);
         server.put("box/other", "");
         file.delivery.options = options(commands, as_text);
         fails(deliver(&connect(config_of(&server)).await?, &file).await, expected);

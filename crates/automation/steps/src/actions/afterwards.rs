@@ -46,7 +46,8 @@ impl StepRun<'_> {
         &self,
         step: &AfterwardsStep,
     ) -> Result<(OriginalFate, Vec<WorkFile>, Vec<String>), StepFailure> {
-        let (event, step) = (std::sync::Arc::clone(&self.work.event), step.clone());
+        let event = std::sync::Arc::clone(&self.work.event);
+        let step = step.clone();
         self.computed(move |state, values| {
             let originals = state.runs.originals(&event).into_iter();
             let originals: Vec<_> = originals.map(|one| original_file(state, &event.account, one)).collect();
@@ -80,7 +81,8 @@ impl StepRun<'_> {
     }
 
     pub(super) async fn delete(&self) -> Report {
-        let (before, has_work_area) = (self.state(), self.work.event.route.has_work_area());
+        let before = self.state();
+        let has_work_area = self.work.event.route.has_work_area();
         self.change(RunChange::Delete).await?;
         let state = self.state();
         let (copies, others): (Vec<&WorkFile>, Vec<&WorkFile>) = self.files.iter().partition(|one| {

@@ -27,7 +27,8 @@ impl StepRun<'_> {
         }
         let client = self.steps.services.as2_client(&partner, &url, &partner.settings.edges, Payload::Readable);
         let client = client.map_err(StepFailure::permanent)?;
-        let (body, progress) = (Some(stream::iter([Ok(body.into())]).boxed()), self.progress.clone());
+        let body = Some(stream::iter([Ok(body.into())]).boxed());
+        let progress = self.progress.clone();
         let on_progress = Arc::new(move || progress.advanced());
         let request = As2Request { method: Method::POST, headers: &headers, body, reads_body: false, on_progress };
         let answer = client.exchange(request).await.result.map_err(|error| StepFailure::Failed {

@@ -44,7 +44,8 @@ impl StepRun<'_> {
         let naming = Naming::of(change, self.files.len());
         if let (StepChange::Send(step), Some(_)) = (change, naming.counter()) {
             for site in [&step.site].into_iter().chain(&step.sites).filter(|site| self.is_in_order(site)) {
-                let (event, site) = (Arc::clone(&self.work.event), site.clone());
+                let event = Arc::clone(&self.work.event);
+                let site = site.clone();
                 let wait = self.computed(move |state, _| Ok(wait_before_numbering(state, &event, &site, now_ms())));
                 if let Some(SendWait { reason, delay_ms }) = wait.await? {
                     return Err(StepFailure::Waiting { message: reason, delay_ms });
@@ -60,8 +61,10 @@ impl StepRun<'_> {
         let all = step.destinations();
         let tests =
             futures::future::join_all(all.iter().map(|(destination, single)| self.test_one(destination, single)));
-        let (mut details, mut remarks, mut files, mut has_failed) =
-            (Vec::new(), Vec::new(), TestedFiles::default(), false);
+        let mut details = Vec::new();
+        let mut remarks = Vec::new();
+        let mut files = TestedFiles::default();
+        let mut has_failed = false;
         let mut outcome = TestedStepOutcome::NotRun;
         for ((destination, _), result) in all.iter().zip(tests.await) {
             match result {
@@ -98,7 +101,8 @@ impl StepRun<'_> {
             return Box::pin(self.test_send(single, step)).await;
         }
         let account = AccountName::parse(&destination.name).map_err(StepFailure::permanent)?;
-        let (paths, mut files) = (self.paths(single).await?, Vec::new());
+        let paths = self.paths(single).await?;
+        let mut files = Vec::new();
         for (one, path) in self.files.iter().zip(&paths) {
             self.state().check_target(&account, path, one.file.length).map_err(StepFailure::permanent)?;
             files.push(TestedFile {

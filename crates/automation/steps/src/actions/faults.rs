@@ -105,7 +105,8 @@ fn after_delivery(message: &str) -> String {
 impl StepRun<'_> {
     /// Whether the run's account has sent the file. It may also have been given to the account, or fetched from one of our own systems.
     fn is_from_partner(&self, one: &WorkFile) -> bool {
-        let (state, account) = (self.state(), &self.work.event.account);
+        let state = self.state();
+        let account = &self.work.event.account;
         let is_own_site = |name: &str| state.settings_of(account).site().is_some_and(|site| site.as_str() == name);
         let row = state.transfers.get(&one.file.transfer);
         let row = row.filter(|row| row.published_from().is_none() && !row.is_for_partner());

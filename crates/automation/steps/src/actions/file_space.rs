@@ -24,7 +24,9 @@ pub(super) fn at(one: &WorkFile, account: Option<&AccountName>, path: &FilePath)
 
 impl StepRun<'_> {
     pub(super) async fn select(&self, step: &SelectStep) -> Report {
-        let (account, own, route) = (self.work.event.account.clone(), step.clone(), self.work.event.route.clone());
+        let account = self.work.event.account.clone();
+        let own = step.clone();
+        let route = self.work.event.route.clone();
         let Selection { files, left_out, .. } =
             self.computed(move |state, values| selected(state, &account, &own, &route.steps, values, now_ms())).await?;
         if files.is_empty() && step.required {
@@ -36,7 +38,8 @@ impl StepRun<'_> {
 
     pub(super) async fn wait_for(&self, step: &WaitForStep) -> Report {
         let event = &self.work.event;
-        let (account, own) = (event.account.clone(), step.clone());
+        let account = event.account.clone();
+        let own = step.clone();
         let Selection { files: found, missing, left_out, .. } =
             self.computed(move |state, values| awaited(state, &account, &own, values)).await?;
         let remarked = |report| with_remark(left_out.as_deref(), report);

@@ -37,7 +37,8 @@ fn prepared(
     values: &Placeholders<'_>,
 ) -> (GuardCheck, Option<SendWait>, Vec<String>) {
     let check = guard_check(state, step, values, now_ms());
-    let (wait, blind_spots) = (wait_before_guard(state, event, &check), guards::blind_spots(state, event, &check));
+    let wait = wait_before_guard(state, event, &check);
+    let blind_spots = guards::blind_spots(state, event, &check);
     (check, wait, blind_spots)
 }
 
@@ -50,7 +51,8 @@ impl StepRun<'_> {
         let (mut check, wait, mut blind_spots) = if self.files.len() == 1 && step.sequence.is_none() {
             prepared(&self.state(), &self.work.event, step, &self.values())
         } else {
-            let (step, event) = (step.clone(), Arc::clone(&self.work.event));
+            let step = step.clone();
+            let event = Arc::clone(&self.work.event);
             self.computed(move |state, values| Ok(prepared(state, &event, &step, values))).await?
         };
         if let Some(SendWait { reason, delay_ms }) = wait {

@@ -110,7 +110,8 @@ fn settings_of(step: &Step) -> Result<StepChange, StepFailure> {
 impl<'a> StepRun<'a> {
     pub(super) fn new(steps: &'a Steps, work: &'a WorkItem, index: u32, progress: &'a Progress) -> Self {
         let state = steps.log.view().state;
-        let (files, lookups) = (state.runs.work_files(&work.event), Arc::new(Lookups::of(&state, &work.event)));
+        let files = state.runs.work_files(&work.event);
+        let lookups = Arc::new(Lookups::of(&state, &work.event));
         Self { steps, work, index, progress, files, lookups }
     }
 
@@ -301,8 +302,11 @@ impl<'a> StepRun<'a> {
         &self,
         compute: impl FnOnce(&State, &Placeholders<'_>) -> Result<T, NamingError> + Send + 'static,
     ) -> Result<T, StepFailure> {
-        let (state, event, files) = (self.state(), Arc::clone(&self.work.event), self.files.clone());
-        let (first_number, lookups) = (self.values().first_number, Arc::clone(&self.lookups));
+        let state = self.state();
+        let event = Arc::clone(&self.work.event);
+        let files = self.files.clone();
+        let first_number = self.values().first_number;
+        let lookups = Arc::clone(&self.lookups);
         let thread = tokio::task::spawn_blocking(move || {
             compute(&state, &Placeholders { first_number, ..Placeholders::of(&event, &files, &lookups) })
         });

@@ -63,11 +63,13 @@ impl StepRun<'_> {
             self.steps.idempotency_key(&self.work.event, self.index),
             failure.as_ref().map_or(0, |failure| failure.attempt)
         );
-        let (notice, outages) = (self.outage_notice().await?, self.outages_of_failure());
+        let notice = self.outage_notice().await?;
+        let outages = self.outages_of_failure();
         let reconciliation = Box::pin(self.report_mail()).await?;
         let attachment = reconciliation.as_ref().and_then(|report| report.attachment.as_ref());
         let first = self.noted().done as usize;
-        let (mut refusal, mut left_out) = (None, Vec::new());
+        let mut refusal = None;
+        let mut left_out = Vec::new();
         let mut sent: Vec<_> = step.to.iter().take(first).cloned().collect();
         for (done, to) in (1..).zip(&step.to).skip(first) {
             let mail = self.mail_about(step, to, failure.as_ref(), held.as_ref(), notice.as_ref());
@@ -157,7 +159,8 @@ impl StepRun<'_> {
         hold: Option<&str>,
         notice: Option<&OutageNotice>,
     ) -> Result<Mail, StepFailure> {
-        let (state, event) = (self.state(), &self.work.event);
+        let state = self.state();
+        let event = &self.work.event;
         let hides_results = failure.is_some() || hold.is_some() || !self.has_handed_over_results(&state, to);
         let may_differ =
             hides_results || notice.is_some() || step.partner_subject.is_some() || step.partner_body.is_some();

@@ -98,7 +98,8 @@ impl StepRun<'_> {
 
     /// A test on a copy does not contact a site that is paused or in maintenance.
     pub(super) fn test_of_closed_site(&self, site: &str) -> Option<Tested> {
-        let (state, name) = (self.state(), IntegrationName::parse(site).ok()?);
+        let state = self.state();
+        let name = IntegrationName::parse(site).ok()?;
         let availability = SiteAvailability::of(&state, &name, now_ms());
         let condition = availability.condition().filter(|_| availability.is_closed())?;
         let remark = format!("The site {site} is {condition}. A real run would wait.");

@@ -62,7 +62,8 @@ impl StepRun<'_> {
 
     /// The outages because of which the run has failed. Empty if it has not failed, or if there is also another cause.
     pub(super) fn outages_of_failure(&self) -> Vec<OutageKey> {
-        let (state, event) = (self.state(), &self.work.event);
+        let state = self.state();
+        let event = &self.work.event;
         let Some(failure) = state.runs.run_failure(event.id) else { return Vec::new() };
         let outage_of = |event: &EventRecord, attempt: u32| {
             let wait = event.site_wait().filter(|wait| wait.attempt == attempt)?;

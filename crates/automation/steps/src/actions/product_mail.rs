@@ -41,7 +41,8 @@ impl<'a> GrantTexts<'a> {
 
     /// Fills the texts `guest-mail.NAME-subject` and `guest-mail.NAME-body`.
     fn filled(&self, name: &str, value: &str) -> (String, String) {
-        let (language, login) = (self.language, self.grant.purpose.login().unwrap_or(&self.grant.account));
+        let language = self.language;
+        let login = self.grant.purpose.login().unwrap_or(&self.grant.account);
         let sender = match self.grant.link().and_then(|link| link.login()) {
             Some(login) => {
                 let login = self.partner.map_or_else(|| login.to_string(), |partner| format!("{partner} ({login})"));

@@ -20,7 +20,8 @@ impl StepRun<'_> {
     }
 
     pub(super) fn command(&self, change: RunChange) -> Command {
-        let (event, lease) = (self.work.event.id, self.work.lease);
+        let event = self.work.event.id;
+        let lease = self.work.lease;
         Command::Runs(ChangeRun(ChangeRun {
             event,
             attempt: lease.attempt,

@@ -78,7 +78,8 @@ impl StepRun<'_> {
             self.computed(move |state, values| Ok(step.places(state, values))).await?
         };
         let known = state.runs.deliveries(self.work.event.id, self.index);
-        let (mut wanted, mut left) = (Vec::new(), Vec::new());
+        let mut wanted = Vec::new();
+        let mut left = Vec::new();
         for (position, place) in places.into_iter().enumerate() {
             match place {
                 _ if known.state_of(position as u32) == DeliveryState::Delivered => {}

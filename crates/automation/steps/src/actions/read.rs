@@ -77,7 +77,8 @@ impl StepRun<'_> {
         if results.is_empty() || self.lookups.values.own().is_empty() {
             return Ok(());
         }
-        let (change, files) = (settings_of(&self.work.event.route.steps[self.index as usize])?, self.files.len());
+        let change = settings_of(&self.work.event.route.steps[self.index as usize])?;
+        let files = self.files.len();
         if Naming::of(&change, files).count(files) < files {
             return Ok(());
         }
@@ -105,7 +106,8 @@ impl StepRun<'_> {
 
     /// The report of a step that must not delete files, because conditions have kept them from being delivered.
     pub(super) fn keeps_undelivered(&self) -> Option<String> {
-        let (state, event) = (self.state(), &self.work.event);
+        let state = self.state();
+        let event = &self.work.event;
         would_lose_files(&event.route.steps, self.index as usize, |index| state.runs.is_excluded(event, index))
             .then(|| format!("skipped: {KEPT_UNDELIVERED}"))
     }

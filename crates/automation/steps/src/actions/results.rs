@@ -144,7 +144,8 @@ impl StepRun<'_> {
             rest: Bytes::new(),
             failure: Arc::clone(&failure),
         };
-        let (inputs, (sender, mut results)) = (self.files.iter().map(input).collect(), mpsc::channel(1));
+        let inputs = self.files.iter().map(input).collect();
+        let (sender, mut results) = mpsc::channel(1);
         // If this future is dropped, the thread ends at its next write.
         let thread = tokio::task::spawn_blocking(move || make(inputs, &Results(sender)));
         // Held results do not count against a quota yet, and many small archives may unpack to any size.
@@ -201,7 +202,8 @@ impl StepRun<'_> {
         };
         let input = self.files.get(input);
         let account = input.map_or(&self.work.event.account, |one| &one.account).clone();
-        let (path, transfer) = (self.spelled(&account, path), input.map_or(TransferId(0), |one| one.file.transfer));
+        let path = self.spelled(&account, path);
+        let transfer = input.map_or(TransferId(0), |one| one.file.transfer);
         let file = FileSubject { path, blob, length: stored.length, sha256: stored.sha256, transfer };
         let result = WorkFile { account, file };
         let change = RunChange::HoldResult { result: result.clone(), holders: stored.nodes.clone() };
@@ -223,7 +225,8 @@ impl StepRun<'_> {
         gathered_max: usize,
         chunks: Chunks,
     ) -> Result<(BlobId, StoredBlob), UploadError> {
-        let (blob, node) = (BlobId(new_id()), self.steps.node);
+        let blob = BlobId(new_id());
+        let node = self.steps.node;
         let limit_bytes = {
             let state = self.state();
             let parameters =

@@ -15,7 +15,9 @@ const REASON_BYTES_MAX: usize = 500;
 impl StepRun<'_> {
     pub(super) async fn scan(&self, scanner: &str) -> Report {
         let settings = self.scanner_settings(scanner);
-        let (mut refused, mut unscanned, mut clean) = (Vec::new(), Vec::new(), Vec::new());
+        let mut refused = Vec::new();
+        let mut unscanned = Vec::new();
+        let mut clean = Vec::new();
         let mut fault = None;
         for one in &self.files {
             let blob = one.file.blob;

@@ -23,7 +23,8 @@ impl StepRun<'_> {
         if self.files.is_empty() {
             return Ok("no files".to_owned());
         }
-        let (state, values) = (self.state(), Placeholders { is_joint: true, ..self.values() });
+        let state = self.state();
+        let values = Placeholders { is_joint: true, ..self.values() };
         let note = step.note.as_deref().unwrap_or_default().replace("\\n", "\n");
         let terms = LinkTerms {
             lifetime_ms: step.lifetime_ms(&state),
@@ -34,7 +35,8 @@ impl StepRun<'_> {
         let mut recipients: Vec<_> = step.to.iter().map(|to| bare_address(to).to_owned()).collect();
         recipients.sort();
         recipients.dedup();
-        let (names, to) = (listed(self.files.iter().map(|one| &one.file.path)), recipients.join(", "));
+        let names = listed(self.files.iter().map(|one| &one.file.path));
+        let to = recipients.join(", ");
         self.change(RunChange::Share { recipients, terms: Box::new(terms) }).await?;
         Ok(format!("made a link to {names} for {to}"))
     }

@@ -43,7 +43,8 @@ impl StepRun<'_> {
 
     /// The run whose hold or unknown outcome this event announces, unless a person has already decided.
     pub(super) fn announced_run(&self) -> Option<AnnouncedRun> {
-        let ((id, attempt), state) = (holds::announced_hold(&self.work.event)?, self.state());
+        let (id, attempt) = holds::announced_hold(&self.work.event)?;
+        let state = self.state();
         let work = WorkItem { event: Arc::new(state.queue.events().get(&id)?.clone()), lease: self.work.lease };
         if let EventState::OutcomeUnknown { reason, .. } = &work.event.state {
             let reason = format!("the outcome is unknown: {reason}");

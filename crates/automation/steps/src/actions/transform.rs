@@ -94,7 +94,8 @@ impl StepRun<'_> {
         make: impl Fn(InputFile, &str, &mut dyn Write) -> BlockingResult<Opened> + Send + 'static,
     ) -> Report {
         let making = self.make(move |files, results| {
-            let (mut signers, mut remarks) = (Vec::new(), Vec::new());
+            let mut signers = Vec::new();
+            let mut remarks = Vec::new();
             for (index, (input, path)) in files.into_iter().zip(paths).enumerate() {
                 let name = input.file.path.file_name().to_owned();
                 let opened = results.write(index, path, |output| make(input, &name, output))?;
@@ -148,7 +149,8 @@ impl StepRun<'_> {
             bytes_max: step.max_size.as_ref().map_or(UNPACKED_BYTES_MAX, |size| size.bytes()).min(quota),
             ratio_max: step.max_ratio.unwrap_or(RATIO_MAX),
         };
-        let (pattern, code_page) = (naming.folder.to_owned(), step.code_page.unwrap_or(CODE_PAGE));
+        let pattern = naming.folder.to_owned();
+        let code_page = step.code_page.unwrap_or(CODE_PAGE);
         let filling =
             self.computed(move |_, values| (0..values.files.len()).map(|at| values.folder(&pattern, at)).collect());
         let folders: Vec<String> = filling.await?;
@@ -181,8 +183,9 @@ impl StepRun<'_> {
     }
 
     pub(super) async fn encrypt(&self, step: &EncryptStep, paths: Vec<FilePath>) -> Report {
-        let (to, signer, armor) =
-            (self.public_keys(&step.to)?, self.private_keys(step.sign_with.as_slice())?, step.armor);
+        let to = self.public_keys(&step.to)?;
+        let signer = self.private_keys(step.sign_with.as_slice())?;
+        let armor = step.armor;
         let encrypt = move |mut input: InputFile, name: &str, output: &mut dyn Write| {
             flotilla_openpgp::encrypt(&mut input, output, name, &to, signer.first(), armor, now_ms())?;
             Ok(Opened::default())
@@ -191,7 +194,8 @@ impl StepRun<'_> {
     }
 
     pub(super) async fn decrypt(&self, step: &DecryptStep, paths: Vec<FilePath>) -> Report {
-        let (keys, signed_by) = (self.private_keys(&step.keys)?, self.public_keys(&step.signed_by)?);
+        let keys = self.private_keys(&step.keys)?;
+        let signed_by = self.public_keys(&step.signed_by)?;
         let DecryptStep { accepts_unprotected, unix_line_ends, .. } = *step;
         let decrypt = move |mut input: InputFile, _: &str, output: &mut dyn Write| {
             let options = ReadOptions { bytes_max: plain_bytes_max(&input), accepts_unprotected, unix_line_ends };

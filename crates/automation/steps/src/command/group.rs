@@ -70,7 +70,8 @@ pub(super) fn count_running(proc: &Path, group: i32) -> usize {
 fn is_running_in(stat: &str, group: i32) -> bool {
     let Some((_, rest)) = stat.rsplit_once(')') else { return false };
     let mut fields = rest.split_whitespace();
-    let (state, of_group) = (fields.next(), fields.nth(1).and_then(|field| field.parse().ok()));
+    let state = fields.next();
+    let of_group = fields.nth(1).and_then(|field| field.parse().ok());
     of_group == Some(group) && !matches!(state, Some("Z" | "X"))
 }
 

@@ -74,7 +74,8 @@ pub(super) async fn run<E: Display>(
     let guarded = invocation
         .limit
         .and_then(|limit| Some(limit.begin(child.id()?.cast_signed(), stdin.as_ref().map(AsFd::as_fd))));
-    let (tail, mut readers) = (Tail::default(), JoinSet::new());
+    let tail = Tail::default();
+    let mut readers = JoinSet::new();
     if let (Some(stdout), Some(stderr)) = (child.stdout.take(), child.stderr.take()) {
         readers.spawn(tail.clone().follow(stdout));
         readers.spawn(tail.clone().follow(stderr));
@@ -106,7 +107,8 @@ pub(super) async fn run<E: Display>(
 /// Waits for `length`, without counting the time in which a closed fence suspends the program.
 async fn pass_running_time(length: Duration, fence: Option<&Fence>) {
     let time_closed = || fence.map_or(Duration::ZERO, Fence::time_closed);
-    let (unsuspended_end, closed_before) = (Instant::now() + length, time_closed());
+    let unsuspended_end = Instant::now() + length;
+    let closed_before = time_closed();
     let end = || unsuspended_end + time_closed().saturating_sub(closed_before);
     while Instant::now() < end() {
         sleep_until(end()).await;
@@ -214,7 +216,8 @@ mod tests {
 
     fn shell<'a>(arguments: &'a [String], timeout: Duration) -> Invocation<'a> {
         let environment = vec![("PATH", "/usr/bin:/bin".to_owned()), ("FLOTILLA_EVENT", "7".to_owned())];
-        let (program, directory) = (Path::new("/bin/sh"), Path::new("/"));
+        let program = Path::new("/bin/sh");
+        let directory = Path::new("/");
         Invocation { program, arguments, directory, environment, timeout, limit: None }
     }
 

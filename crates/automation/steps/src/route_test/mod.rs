@@ -109,8 +109,8 @@ async fn test(real: Arc<Steps>, store: Arc<TestStore>, order: TestOrder) -> Resu
 }
 
 async fn stored_sample(store: &Arc<TestStore>, path: FilePath, contents: Vec<u8>) -> Result<FileSubject, TestError> {
-    let (blob, chunks) =
-        (BlobId(new_id()), futures::stream::once(future::ready(io::Result::Ok(Bytes::from(contents)))));
+    let blob = BlobId(new_id());
+    let chunks = futures::stream::once(future::ready(io::Result::Ok(Bytes::from(contents))));
     let (length, sha256) = store.put(blob, u64::MAX, chunks.boxed()).await.map_err(failed)?;
     Ok(FileSubject { path, blob, length, sha256, transfer: TransferId(0) })
 }

@@ -22,7 +22,8 @@ impl Remains {
     /// Returns the files that stay, and those that are removed or replaced.
     pub(super) fn compare(&self) -> (TestedFiles, TestedFiles) {
         let Self { before, after, event, blobs, .. } = self;
-        let (account, owners) = (&event.account, self.owners());
+        let account = &event.account;
+        let owners = self.owners();
         let mut originals = BTreeMap::<BlobId, Vec<FilePath>>::new();
         for one in after.runs.originals(event) {
             originals.entry(one.blob).or_default().push(one.path);

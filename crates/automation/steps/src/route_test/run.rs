@@ -51,14 +51,16 @@ impl<'a> TestRun<'a> {
         store: &'a TestStore,
         work: WorkItem,
     ) -> Self {
-        let (account, file) = (&work.event.account, work.event.file());
+        let account = &work.event.account;
+        let file = work.event.file();
         let result = RouteTest {
             account: account.to_string(),
             file: file.map(|file| shown(account, account, &file.path, file.length)),
             outcome: RouteTestOutcome::Passed,
             ..RouteTest::default()
         };
-        let (blobs, before) = (file.iter().map(|file| file.blob).collect(), log.view().state);
+        let blobs = file.iter().map(|file| file.blob).collect();
+        let before = log.view().state;
         let deadline = Instant::now() + RouteTest::DEADLINE;
         Self {
             steps,
@@ -102,7 +104,8 @@ impl<'a> TestRun<'a> {
         if is_complete {
             let remains = Remains { before, after: log.view().state, event: work.event, targets: log.targets(), blobs };
             let (stays, removed) = tokio::task::spawn_blocking(move || remains.compare()).await.map_err(failed)?;
-            (result.stays, result.removed) = (Some(stays), Some(removed));
+            result.stays = Some(stays);
+            result.removed = Some(removed);
         } else if result.outcome == RouteTestOutcome::Passed {
             result.outcome = RouteTestOutcome::Incomplete;
         }
@@ -125,7 +128,8 @@ impl<'a> TestRun<'a> {
 
     /// The files that the next step gets.
     fn files(&mut self) -> TestedFiles {
-        let (files, account) = (self.log.view().state.runs.work_files(&self.work.event), &self.work.event.account);
+        let files = self.log.view().state.runs.work_files(&self.work.event);
+        let account = &self.work.event.account;
         self.blobs.extend(files.iter().map(|one| one.file.blob));
         files.iter().map(|one| shown(account, &one.account, &one.file.path, one.file.length)).collect()
     }
@@ -158,14 +162,16 @@ impl<'a> TestRun<'a> {
     }
 
     fn stop(&mut self, reason: &'static str) {
-        (self.is_complete, self.skips_because) = (false, Some(reason));
+        self.is_complete = false;
+        self.skips_because = Some(reason);
     }
 
     fn begin_failure_steps(&mut self) -> Result<Tested, Setback> {
         let Some(work) = self.failure.take().and_then(|reason| self.log.fail(&self.work, &reason)) else {
             return Err((TestedStepOutcome::Skipped, (*self.skips_because.get_or_insert("no step failed")).to_owned()));
         };
-        (self.work, self.skips_because) = (work, None);
+        self.work = work;
+        self.skips_because = None;
         Ok(Tested::new(TestedStepOutcome::Ran, "a step failed, so the steps below follow".to_owned()))
     }
 
@@ -180,8 +186,10 @@ impl<'a> TestRun<'a> {
         if let Step::Command { program, .. } = step {
             self.real.check_program(program).map_err(|failure| self.setback(failure))?;
         }
-        let (progress, watch) = (Progress::unwatched(), self.steps.watch.run(&self.work, WorkerId(0)));
-        let (run, seen) = (StepRun::new(self.steps, &self.work, index, &progress), watch.step(index, step.kind()));
+        let progress = Progress::unwatched();
+        let watch = self.steps.watch.run(&self.work, WorkerId(0));
+        let run = StepRun::new(self.steps, &self.work, index, &progress);
+        let seen = watch.step(index, step.kind());
         let tested = timeout_at(self.deadline, Box::pin(run.test(step, &seen))).await;
         let seconds = RouteTest::DEADLINE.as_secs();
         let tested = tested.map_err(|_| stopped(format!("the test has reached its limit of {seconds} s")))?;

@@ -68,8 +68,12 @@ impl TestStore {
         limit_bytes: u64,
         mut chunks: Chunks,
     ) -> Result<(u64, Sha256), UploadError> {
-        let (used, start) = (self.used_bytes.load(Ordering::Relaxed), self.file_bytes.load(Ordering::Relaxed));
-        let (mut length, mut end, mut pending, mut context) = (0, start, Vec::new(), Context::new(&SHA256));
+        let used = self.used_bytes.load(Ordering::Relaxed);
+        let start = self.file_bytes.load(Ordering::Relaxed);
+        let mut length = 0;
+        let mut end = start;
+        let mut pending = Vec::new();
+        let mut context = Context::new(&SHA256);
         while let Some(chunk) = chunks.next().await {
             let chunk = chunk.map_err(|error| UploadError::Source(error.into()))?;
             length += chunk.len() as u64;
@@ -115,9 +119,11 @@ impl TestStore {
     /// Returns `None` if the test has not created the blob.
     pub(crate) fn read(self: &Arc<Self>, blob: BlobId, offset: u64) -> Option<Chunks> {
         let (start, length) = *self.places.lock().get(&blob)?;
-        let (store, offset) = (Arc::clone(self), offset.min(length));
+        let store = Arc::clone(self);
+        let offset = offset.min(length);
         let piece = move |number: u64| {
-            let (at, clear_at) = (start + number * stored_length(CHUNK_BYTES), number * CHUNK_BYTES);
+            let at = start + number * stored_length(CHUNK_BYTES);
+            let clear_at = number * CHUNK_BYTES;
             Arc::clone(&store).piece(at, CHUNK_BYTES.min(length - clear_at), offset.saturating_sub(clear_at))
         };
         Some(futures::stream::iter(offset / CHUNK_BYTES..length.div_ceil(CHUNK_BYTES)).then(piece).boxed())
@@ -149,7 +155,8 @@ mod tests {
 
     #[tokio::test]
     async fn blobs_are_read_back_within_the_limit_and_leave_no_file() {
-        let (folder, slots) = (tempfile::tempdir().unwrap(), Arc::new(Semaphore::new(1)));
+        let folder = tempfile::tempdir().unwrap();
+        let slots = Arc::new(Semaphore::new(1));
         let slot = Arc::clone(&slots).try_acquire_owned().unwrap();
         let store = Arc::new(TestStore::open(folder.path(), 700_000, slot).unwrap());
         let long: Vec<u8> = (0..600_000_u32).map(|number| (number % 251) as u8).collect();

@@ -55,7 +55,8 @@ fn the_usual_spellings_are_accepted() {
 
 #[test]
 fn each_line_ending_is_replaced_and_none_is_added() {
-    let (mixed, remark) = ("a\nb\r\nc\rd\u{85}e\r\u{85}\n\rf".as_bytes(), [TextRemark::MixedLineEndings]);
+    let mixed = "a\nb\r\nc\rd\u{85}e\r\u{85}\n\rf".as_bytes();
+    let remark = [TextRemark::MixedLineEndings];
     gives(lines("utf8", "utf8", LineEnding::Lf), mixed, b"a\nb\nc\nd\ne\n\n\nf", &remark);
     gives(between("utf8", "utf8"), mixed, mixed, &[]);
     gives(lines("utf8", "utf8", LineEnding::CrLf), b"a\r\n\r\n", b"a\r\n\r\n", &[]);

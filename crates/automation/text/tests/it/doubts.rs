@@ -126,7 +126,8 @@ fn a_declaration_names_the_set_of_the_result() {
 
 /// Encodes a text without regard to its format, which an inserted first character hides.
 fn plainly(text: &str, set: &str) -> Vec<u8> {
-    let (mut bytes, prefix) = (encoded(&format!("!{text}"), set), encoded("!", set));
+    let mut bytes = encoded(&format!("!{text}"), set);
+    let prefix = encoded("!", set);
     let mark_bytes = if set == "utf16" { 2 } else { 0 };
     bytes.drain(mark_bytes..prefix.len());
     bytes

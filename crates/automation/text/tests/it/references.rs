@@ -135,7 +135,8 @@ fn our_byte(set: &str, character: char) -> Option<u8> {
 #[test]
 fn every_byte_is_read_as_by_both_programs_apart_from_the_exceptions() {
     for set in single_byte_sets() {
-        let (ours, theirs) = (our_reading(&set), [Glibc, Icu].map(|reference| (reference, reference.reads(&set))));
+        let ours = our_reading(&set);
+        let theirs = [Glibc, Icu].map(|reference| (reference, reference.reads(&set)));
         for byte in 0..=u8::MAX {
             let agrees = |table: &BTreeMap<u8, char>| table.get(&byte) == ours.get(&byte);
             assert!(theirs.iter().any(|(_, table)| agrees(table)), "no program agrees on {byte:#04X} in {set}");
@@ -166,7 +167,8 @@ fn every_character_is_written_or_refused_as_by_both_programs_apart_from_the_exce
             assert!(theirs.iter().any(|(_, table)| agrees(table)), "no program agrees on {character:?} in {set}");
         }
         for (reference, table) in theirs {
-            let (mut expected, exceptions) = (ours.clone(), reference.exceptions(&set));
+            let mut expected = ours.clone();
+            let exceptions = reference.exceptions(&set);
             // glibc writes the overline in these sets, so files that contain it are converted. ICU refuses it.
             if reference == Icu && (set == "IBM285" || EURO_PAIRS.iter().any(|(_, euro)| *euro == set)) {
                 assert_eq!(expected.remove(&OVERLINE), Some(ours[&MACRON]), "{set}");
@@ -187,7 +189,8 @@ fn every_character_is_written_or_refused_as_by_both_programs_apart_from_the_exce
 #[test]
 fn a_set_with_the_euro_sign_differs_from_its_older_form_in_one_byte() {
     for (older, euro) in EURO_PAIRS {
-        let (before, after) = (our_reading(older), our_reading(euro));
+        let before = our_reading(older);
+        let after = our_reading(euro);
         let pairs = (0..=u8::MAX).map(|byte| (before[&byte], after[&byte]));
         assert_eq!(pairs.filter(|(old, new)| old != new).collect::<Vec<_>>(), [('¤', '€')], "{older} and {euro}");
     }

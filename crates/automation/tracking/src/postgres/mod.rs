@@ -119,7 +119,8 @@ async fn create_schema_if_missing(session: &DatabaseSession) -> Result<(), Cause
 /// Returns the position, and the position of the last back-fill.
 async fn read_position(session: &DatabaseSession, query: &str, cluster: &str) -> Result<(u64, Option<u64>), Cause> {
     let Some(row) = session.query(query, &[cluster]).await?.pop() else { return Ok((0, None)) };
-    let (position, filled): (i64, Option<i64>) = (row.try_get(0)?, row.try_get(1)?);
+    let position: i64 = row.try_get(0)?;
+    let filled: Option<i64> = row.try_get(1)?;
     Ok((position.try_into()?, filled.map(u64::try_from).transpose()?))
 }
 

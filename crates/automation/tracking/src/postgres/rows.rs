@@ -168,7 +168,8 @@ impl<'a> ExportRows<'a> {
 fn insertion(table: &str, replacement: Replacement, row: &Value) -> String {
     let names = || row.as_object().into_iter().flat_map(|fields| fields.keys());
     let list = |prefix: &str| names().map(|name| format!("{prefix}\"{name}\"")).collect::<Vec<_>>().join(", ");
-    let (columns, new) = (list(""), list("excluded."));
+    let columns = list("");
+    let new = list("excluded.");
     let condition = match replacement {
         Replacement::ByPosition => format!("{table}.position < excluded.position"),
         // The original cluster may have finished the transfer after the backup. Keep that result until this cluster finishes it too.

@@ -25,7 +25,8 @@ async fn expect(server: &Postgres, query: &str, rows: &str) {
 #[tokio::test]
 async fn the_state_is_used_to_back_fill_new_databases_and_gaps() {
     let server = Postgres::start().await.unwrap();
-    let (exporter, mut feed) = (exporter(&server), TestFeed::with_files(600));
+    let exporter = exporter(&server);
+    let mut feed = TestFeed::with_files(600);
     exporter.test(&server.url).await.unwrap();
     expect(&server, "select to_regclass('flotilla_position')", "").await;
     feed.dropped = 1602;
@@ -72,7 +73,8 @@ async fn the_state_is_used_to_back_fill_new_databases_and_gaps() {
 #[tokio::test]
 async fn concurrent_killed_and_cancelled_exports_write_each_entry_once() {
     let mut server = Postgres::start().await.unwrap();
-    let ([first, second, third], mut feed) = ([(); 3].map(|()| exporter(&server)), TestFeed::with_files(1));
+    let [first, second, third] = [(); 3].map(|()| exporter(&server));
+    let mut feed = TestFeed::with_files(1);
     tokio::join!(drain(&first, 0, &feed), drain(&second, 0, &feed), drain(&third, 0, &feed));
     // The first trigger records insertions that the primary key would hide. The second stalls before the commit.
     let triggers = "create table seen (number serial, position bigint);
@@ -120,7 +122,8 @@ async fn a_role_without_ddl_privileges_can_export_and_set_rejected_rows_aside() 
     };
     fails(&tracker(&[&server.url], "hunter2", &server.authority_pem), "password authentication failed").await;
     fails(&tracker(&[&server.url], PASSWORD, ""), "certificate").await;
-    let (exporter, feed) = (exporter(&server), TestFeed::with_files(20));
+    let exporter = exporter(&server);
+    let feed = TestFeed::with_files(20);
     server.sql("alter database reports owner to postgres; revoke create on schema public from public").await.unwrap();
     fails(&exporter, "may not create").await;
     server.sql(SCHEMA).await.unwrap();

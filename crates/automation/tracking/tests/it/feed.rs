@@ -50,7 +50,8 @@ fn account() -> AccountName {
 impl TestFeed {
     /// Creates a feed with one audit record and the entries for `files` files.
     pub(crate) fn with_files(files: usize) -> Self {
-        let (mut feed, now_ms) = (Self::default(), NOW_MS);
+        let mut feed = Self::default();
+        let now_ms = NOW_MS;
         let authority =
             Authority { fingerprint: "ca".into(), certificate_pem: "PEM".into(), node: None, added_ms: now_ms };
         let account = Command::Partners(PutAccount(PutAccount {
@@ -98,8 +99,11 @@ impl TestFeed {
     /// Adds four entries for each file: received, step ended, processed, downloaded.
     pub(crate) fn add_files(&mut self, files: usize) {
         for _ in 0..files {
-            let (number, node, protocol) = (self.state.transfers.len() + 1, NodeId(1), Protocol::Sftp);
-            let (path, blob) = (format!("{number}.csv"), BlobId(number as u128));
+            let number = self.state.transfers.len() + 1;
+            let node = NodeId(1);
+            let protocol = Protocol::Sftp;
+            let path = format!("{number}.csv");
+            let blob = BlobId(number as u128);
             let stored = Command::from(FileStored {
                 account: account(),
                 path: FilePath::parse(&path).unwrap(),

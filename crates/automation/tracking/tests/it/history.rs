@@ -88,7 +88,8 @@ impl Scene {
 
     /// Reads to the end. Checks that each position comes once, in order and unchanged, and returns the gaps.
     async fn read(&self, mut position: u64, limit: usize) -> Result<Vec<(u64, u64, GapReason)>, (u64, FeedError)> {
-        let (view, mut gaps) = (self.view(), Vec::new());
+        let view = self.view();
+        let mut gaps = Vec::new();
         while position < view.last_position() {
             let batch = view.after(position, limit).await.map_err(|error| (position, error))?;
             assert!(batch.end() > position);
@@ -118,7 +119,8 @@ async fn a_reader_catches_up_from_any_position_also_after_a_merge() {
 #[tokio::test]
 async fn erased_entries_are_gaps_from_the_request_on() {
     let mut scene = Scene::new();
-    let (account, now_ms) = (AccountName::parse("bob").unwrap(), scene.state.clock_ms());
+    let account = AccountName::parse("bob").unwrap();
+    let now_ms = scene.state.clock_ms();
     scene.apply(&Command::History(HistoryCommand::EraseRecords { account, before_ms: None, now_ms }));
     let gaps = scene.read(0, 500).await.unwrap();
     assert!(gaps.len() == 9 && gaps.iter().all(|(first, last, reason)| first == last && *reason == GapReason::Erased));

@@ -24,7 +24,8 @@ async fn drain(tracker: &Tracker, mut position: u64, feed: &dyn Feed) {
 }
 
 async fn wait_until(what: &str, condition: impl AsyncFn() -> bool) {
-    let (started, mut polls) = (Instant::now(), tokio::time::interval(Duration::from_millis(20)));
+    let started = Instant::now();
+    let mut polls = tokio::time::interval(Duration::from_millis(20));
     while !condition().await {
         assert!(started.elapsed() < Duration::from_secs(60), "timed out waiting until {what}");
         polls.tick().await;

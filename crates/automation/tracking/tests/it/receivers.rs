@@ -38,7 +38,8 @@ impl ScriptedReceiver {
 
     /// Responds to one request, and returns the ids of its events.
     async fn answer(&self, status: u16) -> Value {
-        let (mut stream, mut head) = (self.accept().await, String::new());
+        let mut stream = self.accept().await;
+        let mut head = String::new();
         while !head.ends_with("\r\n\r\n") {
             head.push(stream.read_u8().await.unwrap().into());
         }
@@ -54,7 +55,8 @@ impl ScriptedReceiver {
 
 #[tokio::test]
 async fn batches_are_filtered_retried_and_split() {
-    let (receiver, mut feed) = (ScriptedReceiver::start().await, TestFeed::with_files(2));
+    let receiver = ScriptedReceiver::start().await;
+    let mut feed = TestFeed::with_files(2);
     feed.dropped = 4;
     let urls = [format!("https://{}/events?key=hunter2", receiver.address)];
     let settings = TrackingSettings { types: vec!["transfer.*".into()], timeout: None };
@@ -80,7 +82,8 @@ async fn batches_are_filtered_retried_and_split() {
 
 #[tokio::test]
 async fn an_audit_row_that_is_too_large_does_not_stop_the_feed() {
-    let (receiver, feed) = (ScriptedReceiver::start().await, TestFeed::with_files(0));
+    let receiver = ScriptedReceiver::start().await;
+    let feed = TestFeed::with_files(0);
     let urls = [format!("https://{}/events", receiver.address)];
     let settings = TrackingSettings { types: vec!["audit".into()], timeout: None };
     let tracker = Tracker::new("test".into(), &urls, settings, "token".to_owned().into(), tls(&receiver.pem)).unwrap();
@@ -91,7 +94,8 @@ async fn an_audit_row_that_is_too_large_does_not_stop_the_feed() {
 
 #[tokio::test]
 async fn a_server_that_reads_nothing_does_not_advance_the_position() {
-    let (receiver, feed) = (ScriptedReceiver::start().await, TestFeed::with_files(1));
+    let receiver = ScriptedReceiver::start().await;
+    let feed = TestFeed::with_files(1);
     for scheme in ["syslog+tls", "https"] {
         let settings = TrackingSettings { types: vec![], timeout: "2s".parse().ok() };
         let urls = [format!("{scheme}://{}", receiver.address)];
@@ -103,7 +107,8 @@ async fn a_server_that_reads_nothing_does_not_advance_the_position() {
 
 #[tokio::test]
 async fn rsyslog_receives_every_event_across_a_restart() {
-    let (mut server, mut feed) = (Rsyslog::start("anon").await.unwrap(), TestFeed::with_files(150));
+    let mut server = Rsyslog::start("anon").await.unwrap();
+    let mut feed = TestFeed::with_files(150);
     tracker(&[&server.url], "", "").test(&server.url).await.unwrap_err();
     let tracker = tracker(&[&server.url], "", &server.authority_pem);
     tracker.test(&server.url).await.unwrap();
@@ -143,8 +148,8 @@ fn settings_are_checked() {
         let urls: Vec<_> = urls.split_whitespace().map(String::from).collect();
         assert!(!check_tracker(&urls, &Default::default()).unwrap_err().1.contains("hunter2"));
     }
-    let (urls, settings) =
-        (["http://host".into()], TrackingSettings { types: vec!["transfer.faild".into()], timeout: None });
+    let urls = ["http://host".into()];
+    let settings = TrackingSettings { types: vec!["transfer.faild".into()], timeout: None };
     assert_eq!(check_tracker(&urls, &settings).unwrap_err().0, "types");
     assert!(Tracker::new("test".into(), &urls, Default::default(), "token".to_owned().into(), tls("")).is_err());
 }

@@ -43,7 +43,8 @@ fn memory_does_not_grow_with_the_file() {
     let megabytes = std::env::var("VALUES_MEGABYTES").map_or(6, |text| text.parse::<u64>().unwrap());
     let text = "x".repeat(140);
     let entry = format!("<Ntry><Amt>0.01</Amt><CdtDbtInd>CRDT</CdtDbtInd><Ustrd>{text}</Ustrd></Ntry>");
-    let (row, line) = (format!("0.01,\"{text}\"\r\n"), format!("D0001{text}\n"));
+    let row = format!("0.01,\"{text}\"\r\n");
+    let line = format!("D0001{text}\n");
     let fixed = FileFormat::Records { length_bytes: Some(line.len()) };
     let cases = [
         (FileFormat::Xml, "a=count(Ntry),b=sum(Ntry[CdtDbtInd=CRDT]/Amt)", ["<Stmt>", entry.as_str(), "</Stmt>"]),
@@ -55,7 +56,8 @@ fn memory_does_not_grow_with_the_file() {
         cases.iter().for_each(|(format, values, parts)| read_items(*format, values, *parts, bytes));
         peak_kibibytes()
     };
-    let (small, large) = (peak_after(200_000), peak_after(megabytes << 20));
+    let small = peak_after(200_000);
+    let large = peak_after(megabytes << 20);
     println!("peak memory: {small} KiB after 200 kB, {large} KiB after {megabytes} MiB in each format");
     assert!(large < small + 1024, "the peak has grown from {small} KiB to {large} KiB");
 }

@@ -47,7 +47,8 @@ const RECORDS: [&str; 4] = ["HMÜLLER-7 ", "D000001050", "D00000025-", "T0020010
 fn records_give_their_header_their_trailer_and_their_totals() {
     let values = "a=2-10[first],b=count([1=D]),c=2-4[last]|number,d=sum(2-10[1=D])|decimals:2,e=5-10[1=T]|decimals:2,\
                   f=count([body][10!=-])";
-    let (expected, fixed) = ("MÜLLER-7 2 2 10.25 10.25 1", FileFormat::Records { length_bytes: Some(10) });
+    let expected = "MÜLLER-7 2 2 10.25 10.25 1";
+    let fixed = FileFormat::Records { length_bytes: Some(10) };
     check(LINES, "", values, RECORDS.map(str::trim_end).join("\r\n") + "\r\n\r\n \n", expected);
     check(LINES, "IBM273", values, ebcdic(&RECORDS.join("\u{85}")), expected);
     check(fixed, "IBM273", values, ebcdic(&RECORDS.concat()), expected);

@@ -22,7 +22,8 @@ fn named(name: &[u8]) -> Vec<u8> {
 #[test]
 fn contents_match_what_the_standard_tools_read() {
     // Status 1 means that unzip warned about a prefix but read everything.
-    let (gzip, unzip) = ("gzip -d <data", "unzip -p data || [ $? = 1 ]");
+    let gzip = "gzip -d <data";
+    let unzip = "unzip -p data || [ $? = 1 ]";
     for (script, program, left_out) in [
         ("gzip -c data; gzip </dev/null; gzip -c other", gzip, ""),
         ("gzip <data; head -c 70000 /dev/zero", gzip, "70000 bytes of padding"),

@@ -36,7 +36,8 @@ async fn proxied_peers(server: &TcpListener, scheme: &str, variables: &[(&str, &
     child.args(["--exact", "only_services_use_the_proxy_of_the_environment"]).kill_on_drop(true);
     child.env_clear().envs(variables.iter().copied());
     child.env(URL_VARIABLE, format!("{scheme}://{}/", server.local_addr()?));
-    let (mut ended, mut proxied) = (pin!(child.output()), Vec::new());
+    let mut ended = pin!(child.output());
+    let mut proxied = Vec::new();
     loop {
         tokio::select! {
             accepted = server.accept() => proxied.push(accepted?.1.ip() == PROXY_SOURCE),
@@ -104,7 +105,8 @@ async fn posts_without_a_tunnel_survive_a_proxy_that_closes_connections() -> Res
     child.args(["--exact", "posts_without_a_tunnel_survive_a_proxy_that_closes_connections"]).kill_on_drop(true);
     child.env_clear().env("HTTP_PROXY", format!("http://127.0.0.1:{}", proxy.port));
     child.env(URL_VARIABLE, format!("http://{}/", server.local_addr()?));
-    let (mut ended, mut connections) = (pin!(child.output()), JoinSet::new());
+    let mut ended = pin!(child.output());
+    let mut connections = JoinSet::new();
     let output = loop {
         tokio::select! {
             accepted = server.accept() => drop(connections.spawn(answer_all(accepted?.0))),

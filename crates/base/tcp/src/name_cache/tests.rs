@@ -71,7 +71,8 @@ async fn the_last_working_address_is_used_while_dns_is_unavailable() {
 
 #[tokio::test(start_paused = true)]
 async fn remembered_addresses_are_bounded_and_changes_are_signalled() {
-    let (names, prefix) = (NameCache::with(resolve), "n");
+    let names = NameCache::with(resolve);
+    let prefix = "n";
     let mut changes = names.changes();
     for number in 0..=NAMES_MAX {
         names.prove(&format!("{prefix}{number}"), OLD.into());

@@ -53,7 +53,8 @@ async fn outcome(hosts: &[(&str, Host)], proven: Option<&str>) -> (Result<String
 #[tokio::test(start_paused = true)]
 async fn an_unresponsive_address_delays_the_connection_by_only_250_ms() {
     let connects = |address: &str| Ok(address.to_owned());
-    let (refused, late) = (Err(ErrorKind::ConnectionRefused), Err(ErrorKind::TimedOut));
+    let refused = Err(ErrorKind::ConnectionRefused);
+    let late = Err(ErrorKind::TimedOut);
     for (hosts, proven, expected) in [
         (&[("10.0.0.1", Answers(5))][..], None, (connects("10.0.0.1"), 5)),
         (&[("10.0.0.1", Drops), ("10.0.0.2", Answers(5))], None, (connects("10.0.0.2"), 255)),

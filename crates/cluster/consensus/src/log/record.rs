@@ -84,7 +84,9 @@ impl Record {
         if crc32fast::hash(&bytes[8..8 + length]) != read_u32(header, 4) {
             return Err(BadRecord);
         }
-        let (kind, term, index) = (header[8], read_u64(header, 9), read_u64(header, 17));
+        let kind = header[8];
+        let term = read_u64(header, 9);
+        let index = read_u64(header, 17);
         let id = log_id(term, index);
         let optional_id = if index == NONE { None } else { Some(id) };
         let vote = |committed| Vote { leader_id: LeaderId::new(term, index), committed };

@@ -106,7 +106,8 @@ mod tests {
     #[test]
     fn a_sector_matches_its_most_recently_recorded_contents() {
         let mut sectors = Sectors::of_zeros(4 * SECTOR_BYTES as u64);
-        let (zeros, sevens) = ([0; SECTOR_BYTES], [7; SECTOR_BYTES]);
+        let zeros = [0; SECTOR_BYTES];
+        let sevens = [7; SECTOR_BYTES];
         // The last sector is past the end of the file.
         sectors.note(3 * SECTOR_BYTES as u64, &[7; 2 * SECTOR_BYTES]);
         let holds = |contents: &[u8]| [0, 3, 4].map(|number| sectors.is_as_noted(number * SECTOR_BYTES, contents));

@@ -140,7 +140,8 @@ impl Spare {
             return;
         }
         let disk = Arc::clone(&self.disk);
-        let (segment_bytes, used) = (self.segment_bytes, self.used.pop());
+        let segment_bytes = self.segment_bytes;
+        let used = self.used.pop();
         self.haste.set(false);
         let haste = Arc::clone(&self.haste);
         let fill = move || make(disk.as_ref(), used, segment_bytes, zeros, &haste);

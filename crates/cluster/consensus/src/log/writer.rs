@@ -71,7 +71,10 @@ pub(super) struct Writer {
 impl Writer {
     pub(super) fn new(disk: Arc<dyn Disk>, shared: Arc<Shared>, recovered: Recovered, segment_bytes: u64) -> Self {
         let index = shared.index();
-        let (vote, committed, purged, last) = (index.vote, index.committed, index.purged, index.last_log_id());
+        let vote = index.vote;
+        let committed = index.committed;
+        let purged = index.purged;
+        let last = index.last_log_id();
         drop(index);
         recovered.closed.iter().for_each(|segment| segment.file.release(&disk));
         Self {
@@ -98,7 +101,8 @@ impl Writer {
 
     /// Writes all `requests` as one frame. Returns `None` on failure.
     pub(super) fn write(&mut self, requests: Vec<Request>) -> Option<Written> {
-        let (mut waiters, mut renewals) = (Vec::new(), Vec::new());
+        let mut waiters = Vec::new();
+        let mut renewals = Vec::new();
         let mut records = Vec::new();
         let mut purged = None;
         let mut newly_committed = self.committed;

@@ -108,7 +108,8 @@ impl PeerClient {
     /// Records that the peer has stored the entries up to `index`.
     pub(super) fn record_stored(&self, index: u64) {
         let PeerClients { node, published, trailing, terms, .. } = &self.clients;
-        let (voters, now) = (published.voters(), Instant::now());
+        let voters = published.voters();
+        let now = Instant::now();
         // The commit position would not do: a busy primary handles several responses before it advances that position.
         let has_stored = |voter: &&NodeId| {
             if *voter == node { terms.0.has_synced(index) } else { trailing.has_stored(**voter, index, now) }

@@ -119,7 +119,8 @@ where
         if !was_held_back {
             request = with_entries(request, &mut requests, client.awaits_beyond(gate.told)).await;
         }
-        let (before, last) = (request.prev_log_id, request.last_log_id());
+        let before = request.prev_log_id;
+        let last = request.last_log_id();
         let encoded = wire::encode_append(&request);
         let bytes: usize = encoded.iter().flatten().map(Bytes::len).sum();
         let on_the_way = gate.on_the_way(slot, bytes);
@@ -211,7 +212,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_commit_notice_waits_briefly_for_entries_unless_the_follower_needs_it() {
-        let (soon, nobody) = (COMMIT_WAITS / 2, std::future::pending::<()>);
+        let soon = COMMIT_WAITS / 2;
+        let nobody = std::future::pending::<()>;
         assert_eq!(commit_alone(soon, nobody()).await, (1, soon));
         assert_eq!(commit_alone(COMMIT_WAITS * 9, nobody()).await, (0, COMMIT_WAITS));
         assert_eq!(commit_alone(soon, async {}).await, (0, Duration::ZERO));
@@ -227,13 +229,15 @@ mod tests {
         };
         let start = Instant::now();
         let roomy = gate(0);
-        let (first, second) = (roomy.pass().await, roomy.pass().await);
+        let first = roomy.pass().await;
+        let second = roomy.pass().await;
         assert!(first.is_some() && second.is_some() && start.elapsed().is_zero());
         assert!(roomy.pass().await.is_none(), "no slot is free");
         assert_eq!(start.elapsed(), PACE);
 
         let full = gate(BYTES_ON_THE_WAY);
-        let (first, _second) = (full.pass().await, full.pass().await);
+        let first = full.pass().await;
+        let _second = full.pass().await;
         let waiting = async { tokio::time::timeout(PACE * 100, full.pass()).await };
         assert!(waiting.await.is_err(), "only an answer makes room");
         drop(first);

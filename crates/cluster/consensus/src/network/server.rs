@@ -93,14 +93,17 @@ impl RaftServer {
 
     /// Deletes a snapshot that was received only in part.
     pub(crate) async fn discard_incoming(&self) -> std::io::Result<()> {
-        let (mut incoming, disk) = (Arc::clone(&self.incoming).lock_owned().await, Arc::clone(&self.disk));
+        let mut incoming = Arc::clone(&self.incoming).lock_owned().await;
+        let disk = Arc::clone(&self.disk);
         run_blocking(self.disk.as_ref(), move || incoming.discard(disk.as_ref())).await
     }
 
     async fn take_piece(&self, piece: SnapshotPiece) -> Result<SnapshotPieceAnswer, Refusal> {
         let mut incoming = Arc::clone(&self.incoming).lock_owned().await;
-        let (disk, payloads) = (Arc::clone(&self.disk), self.payloads.clone());
-        let (vote, view) = (piece.vote, self.history.published.view());
+        let disk = Arc::clone(&self.disk);
+        let payloads = self.payloads.clone();
+        let vote = piece.vote;
+        let view = self.history.published.view();
         let history = self.history.clone();
         let work = move || {
             let received = incoming.take(disk.as_ref(), piece.id, piece.length, piece.offset, &piece.bytes)?;

@@ -95,7 +95,8 @@ mod tests {
             ("llll-", false),
             ("lll-l", false),
         ] {
-            let (followers, mut now) = (TrailingFollowers::default(), Instant::now());
+            let followers = TrailingFollowers::default();
+            let mut now = Instant::now();
             for response in responses.chars() {
                 now += INTERVAL;
                 match response {

@@ -86,7 +86,8 @@ impl ReadAheadBuffer {
             let length = until.next_multiple_of(BLOCK) - start;
             self.length = 0;
             fill_at(file, start, self.bytes.piece(length as usize))?;
-            (self.offset, self.length) = (start, length);
+            self.offset = start;
+            self.length = length;
         }
         let start = (offset - self.offset) as usize;
         buffer.copy_from_slice(&self.bytes.held(self.length as usize)[start..start + buffer.len()]);

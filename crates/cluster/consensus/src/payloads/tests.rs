@@ -165,7 +165,8 @@ async fn a_segment_that_is_still_in_use_is_kept_after_a_restart() {
     let mut bench = Bench::new().await;
     bench.publish(5).await;
     bench.restart().await;
-    let (payloads, before) = (bench.payloads(), bench.machine.clone());
+    let payloads = bench.payloads();
+    let before = bench.machine.clone();
     bench.publish(60).await;
     // Drop all references to the data written to the segment since then.
     bench.machine = before;

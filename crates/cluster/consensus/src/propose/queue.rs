@@ -57,8 +57,10 @@ impl Proposer {
         let waiting = Arc::new(Mutex::new(waiting));
         let own_tasks = tasks.clone();
         tasks.spawn(loops.keep("proposals", move || {
-            let (waiting, dispatcher) = (Arc::clone(&waiting), dispatcher.clone());
-            let (stop, tasks) = (stop.clone(), own_tasks.clone());
+            let waiting = Arc::clone(&waiting);
+            let dispatcher = dispatcher.clone();
+            let stop = stop.clone();
+            let tasks = own_tasks.clone();
             async move { group(&mut *waiting.lock().await, dispatcher, stop, tasks).await }
         }));
         Self { queue, room: Arc::new(Semaphore::new(QUEUE_BYTES)), timeout }
@@ -95,7 +97,8 @@ async fn group(
 ) {
     let slots = Arc::new(Semaphore::new(GROUPS_IN_FLIGHT));
     let answered = Arc::new(Notify::new());
-    let (mut next, mut sent) = (None, Instant::now());
+    let mut next = None;
+    let mut sent = Instant::now();
     loop {
         let received = async {
             match next.take() {
@@ -127,7 +130,8 @@ async fn group(
         };
         let (proposals, left) = fill(first, waiting);
         next = left;
-        let (dispatcher, answered) = (dispatcher.clone(), Arc::clone(&answered));
+        let dispatcher = dispatcher.clone();
+        let answered = Arc::clone(&answered);
         sent = Instant::now();
         // Only a response that arrives after this point may release the next group early.
         answered.notified().now_or_never();

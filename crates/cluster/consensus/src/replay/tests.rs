@@ -39,7 +39,9 @@ fn command(index: u64) -> Command {
     if index == 0 {
         return Command::Members(CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 });
     }
-    let (name, value, changed_by) = ("last".to_owned(), Some(marker(index)), "x".repeat(500));
+    let name = "last".to_owned();
+    let value = Some(marker(index));
+    let changed_by = "x".repeat(500);
     Command::set_parameter(ParameterChange { name, node: None, value, expected_version: None }, changed_by, 1)
 }
 

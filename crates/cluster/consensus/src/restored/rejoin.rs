@@ -57,7 +57,9 @@ impl Rejoin {
                  again once it has caught up with a primary"
             );
         }
-        let (begun, mut has_skipped, mut has_warned) = (Instant::now(), false, false);
+        let begun = Instant::now();
+        let mut has_skipped = false;
+        let mut has_warned = false;
         let mut metrics = self.raft.server_metrics();
         loop {
             let has_primary = metrics.borrow_and_update().current_leader.is_some();

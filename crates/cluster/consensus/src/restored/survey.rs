@@ -97,7 +97,8 @@ pub(super) fn judge(node: NodeId, answers: &BTreeMap<NodeId, Situation>, is_comp
         let answer = |voter: &&u64| answers.get(&NodeId(**voter)).is_some_and(|one| one.is_restored == is_restored);
         voters.iter().filter(answer).count()
     };
-    let (half, term) = (voters.len() / 2, answers.values().map(|situation| situation.term).max().unwrap_or_default());
+    let half = voters.len() / 2;
+    let term = answers.values().map(|situation| situation.term).max().unwrap_or_default();
     // For every primary that this node has ever voted for, at least one of these nodes has seen its term.
     if count(false) > half {
         return RejoinDecision::Follow { term };

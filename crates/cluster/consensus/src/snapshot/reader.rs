@@ -22,7 +22,8 @@ pub(super) struct ChecksummedReader<'a> {
 
 impl<'a> ChecksummedReader<'a> {
     pub(super) fn new(file: &'a dyn DiskFile, content_bytes: u64) -> Self {
-        let (piece, hasher) = (Aligned::default(), crc32fast::Hasher::new());
+        let piece = Aligned::default();
+        let hasher = crc32fast::Hasher::new();
         Self { file, offset: 0, content_bytes, piece, filled: 0, taken: 0, hasher, stored_checksum: Vec::new() }
     }
 
@@ -35,7 +36,8 @@ impl<'a> ChecksummedReader<'a> {
         let (content, behind) = piece[..count].split_at(left.min(count as u64) as usize);
         self.hasher.update(content);
         self.stored_checksum.extend_from_slice(behind);
-        (self.filled, self.taken) = (content.len(), 0);
+        self.filled = content.len();
+        self.taken = 0;
         self.offset += count as u64;
         Ok(count > 0)
     }
@@ -73,7 +75,8 @@ mod tests {
             for (checksum, is_right) in [(crc32fast::hash(&content), true), (1, false)] {
                 disk.create("file").unwrap().write_at(0, &[&content[..], &checksum.to_le_bytes()].concat()).unwrap();
                 let file = disk.open_direct("file").unwrap();
-                let (mut reader, mut read) = (ChecksummedReader::new(file.as_ref(), length as u64), Vec::new());
+                let mut reader = ChecksummedReader::new(file.as_ref(), length as u64);
+                let mut read = Vec::new();
                 reader.read_to_end(&mut read).unwrap();
                 assert!(read == content, "{length} bytes");
                 assert_eq!(reader.finish().unwrap(), is_right, "{length} bytes");

@@ -114,7 +114,8 @@ fn impossible_snapshot_lengths_are_rejected() {
 #[test]
 fn read_back_detects_damage_and_state_mismatches() {
     let disk = Arc::new(SimDisk::new());
-    let (file, digest) = (open(&disk).unwrap().0.build(&meta(5), &state(5)).unwrap(), state(5).digest());
+    let file = open(&disk).unwrap().0.build(&meta(5), &state(5)).unwrap();
+    let digest = state(5).digest();
     file.read_back(&meta(5), digest).unwrap();
     assert!(file.read_back(&meta(5), state(6).digest()).unwrap_err().to_string().contains("digest"));
     assert!(file.read_back(&meta(6), digest).unwrap_err().to_string().contains("log position"));

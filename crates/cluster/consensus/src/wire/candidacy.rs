@@ -43,8 +43,8 @@ mod tests {
         for (is_successor, own_term, overrides) in
             [(true, 4, true), (false, 4, false), (true, 3, false), (true, 5, false), (true, u64::MAX, false)]
         {
-            let (candidacy, own) =
-                (Candidacy { vote: vote(5, 2, false), last_log_id: None, is_successor }, vote(own_term, 1, true));
+            let candidacy = Candidacy { vote: vote(5, 2, false), last_log_id: None, is_successor };
+            let own = vote(own_term, 1, true);
             assert_eq!(candidacy.request(own).leadership_transfer_from, overrides.then_some(own), "term {own_term}");
         }
     }

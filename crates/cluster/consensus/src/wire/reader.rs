@@ -44,7 +44,8 @@ impl Reader {
     }
 
     pub(super) fn vote(&mut self) -> Result<Vote, WireError> {
-        let (term, voted_for) = (self.u64()?, self.u64()?);
+        let term = self.u64()?;
+        let voted_for = self.u64()?;
         Ok(Vote { leader_id: LeaderId { term, voted_for }, committed: self.flag("vote")? })
     }
 

@@ -49,7 +49,9 @@ impl SnapshotPiece {
         if !vote.committed || vote.leader_id.voted_for != from.0 {
             return Err(WireError::InvalidField { field: "vote" });
         }
-        let (id, length, offset) = (reader.u64()?, reader.u64()?, reader.u64()?);
+        let id = reader.u64()?;
+        let length = reader.u64()?;
+        let offset = reader.u64()?;
         let checksum = reader.u32()?;
         let bytes = reader.0;
         if crc32fast::hash(&bytes) != checksum {

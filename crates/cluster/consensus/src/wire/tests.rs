@@ -133,7 +133,8 @@ fn messages_keep_the_bytes_of_release_0_9() {
     fn check(body: impl serde::Serialize + std::fmt::Debug, expected: &[u8]) {
         assert_eq!(postcard::to_allocvec(&body).unwrap(), expected, "{body:?}");
     }
-    let (last, candidate) = (Some(log_id(4, 9)), Vote { committed: false, ..vote(5) });
+    let last = Some(log_id(4, 9));
+    let candidate = Vote { committed: false, ..vote(5) };
     let candidacy = |leadership_transfer_from| {
         Candidacy::from(VoteRequest { vote: candidate, last_log_id: last, leadership_transfer_from })
     };

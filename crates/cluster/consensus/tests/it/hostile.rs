@@ -16,7 +16,8 @@ async fn garbage_from_a_peer_changes_nothing() {
         let length = random_below(80) as usize;
         let mut bytes: Vec<_> = (0..length).map(|_| random_u64() as u8).collect();
         if let [version, kind, ..] = &mut bytes[..] {
-            (*version, *kind) = (1, [1, 2, 3, 4, 5, 16, 17, 99][(round % 8) as usize]);
+            *version = 1;
+            *kind = [1, 2, 3, 4, 5, 16, 17, 99][(round % 8) as usize];
         }
         for class in [TrafficClass::Raft, TrafficClass::Control] {
             let answer = cluster.node(1).handle(NodeId(2), class, Bytes::from(bytes.clone())).await;

@@ -75,7 +75,8 @@ async fn late_responses_to_older_entries_do_not_confirm_a_read() {
     // The links take 1 ms.
     let messages_arrive = || sleep(Duration::from_millis(20));
     let cluster = Cluster::formed(|_| ()).await;
-    let (former, others) = (NODES[0], &NODES[1..]);
+    let former = NODES[0];
+    let others = &NODES[1..];
     others.iter().for_each(|other| cluster.network.stall(*other, former));
     let writer = cluster.node(1).clone();
     let write = tokio::spawn(async move { writer.propose(set("on its way", 1)).await });

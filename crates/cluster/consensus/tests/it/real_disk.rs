@@ -56,7 +56,8 @@ async fn a_single_node_keeps_everything_across_restarts() {
             assert!(matches!(busy, Err(StartError::Io(_))), "a directory serves one process: {busy:?}");
         }
     }
-    let (index, digest) = (node.view().index, node.view().digest);
+    let index = node.view().index;
+    let digest = node.view().digest;
     node.shutdown().await;
     drop(node);
     wait_until("the directory is free", || DirectoryDisk::open(folder.path()).is_ok()).await;

@@ -20,7 +20,8 @@ fn agree(first: &Consensus, second: &Consensus) -> bool {
     let digests = |node: &Consensus| -> BTreeMap<u64, u64> {
         node.recent_digests().into_iter().map(|one| (one.index, one.digest)).collect()
     };
-    let (first, second) = (digests(first), digests(second));
+    let first = digests(first);
+    let second = digests(second);
     let (_, pair) = first.iter().rev().find_map(|(at, one)| Some((at, (one, second.get(at)?)))).unwrap();
     pair.0 == pair.1
 }
@@ -113,7 +114,8 @@ async fn a_saved_repair_survives_an_immediate_crash_on_a_slow_disk() {
 async fn a_node_in_an_idle_cluster_is_repaired_immediately() {
     let cluster = Cluster::formed(|_| {}).await;
     damage(&cluster).await;
-    let (good, last) = (cluster.node(1).view(), cluster.node(3).status().last_log_index);
+    let good = cluster.node(1).view();
+    let last = cluster.node(3).status().last_log_index;
     let at = cluster.node(3).replace_state(good.index, State::clone(&good.state)).await.unwrap();
     // The repair needed no log entry.
     assert_eq!((at, cluster.node(3).status().last_log_index), (good.index, last));

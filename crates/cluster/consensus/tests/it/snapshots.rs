@@ -183,7 +183,8 @@ async fn the_old_snapshot_and_the_log_are_kept_if_a_new_snapshot_is_unreadable()
     write(&cluster, 50..500).await;
     for _ in 0..2 {
         cluster.wait_converged().await;
-        let (status, reason) = (cluster.node(3).status(), cluster.node(3).snapshot_failure().unwrap());
+        let status = cluster.node(3).status();
+        let reason = cluster.node(3).snapshot_failure().unwrap();
         assert!(reason.contains("cannot be read back"), "{reason}");
         assert!(status.snapshot_index == former && status.purged_index < former, "{status:?}");
         assert_eq!(value(cluster.node(3), "p49").as_deref(), Some("499"));
@@ -249,7 +250,8 @@ async fn a_snapshot_can_be_resent_while_it_is_being_installed() {
     let cluster = Cluster::formed(small_log).await;
     write(&cluster, 0..100).await;
     let snapshot = snapshot_of(&cluster, NodeId(1)).await;
-    let (term, length) = (cluster.node(1).status().term, snapshot.len());
+    let term = cluster.node(1).status().term;
+    let length = snapshot.len();
     for seed in 0..40 {
         seed_randomness(seed);
         let mut fresh = Cluster::begin(small_log).await;

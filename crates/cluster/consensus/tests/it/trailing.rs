@@ -44,8 +44,11 @@ impl Transport for SlowFollower {
 
 /// The commands that make a node a running member.
 fn joining(node: NodeId) -> [Command; 3] {
-    let (secret_hash, now_ms) = (Sha256([node.0 as u8; 32]), 1);
-    let (mesh_address, admin_url, transfer_url) = (format!("n{node}:1"), String::new(), String::new());
+    let secret_hash = Sha256([node.0 as u8; 32]);
+    let now_ms = 1;
+    let mesh_address = format!("n{node}:1");
+    let admin_url = String::new();
+    let transfer_url = String::new();
     let authority =
         Authority { fingerprint: node.to_string(), certificate_pem: String::new(), node: None, added_ms: now_ms };
     [

@@ -110,8 +110,8 @@ impl Keys {
         if let Some(key) = opened.get(&number) {
             return Ok(Arc::clone(key));
         }
-        let (row, context) =
-            (state.encryption.data_keys().get(&number).ok_or(KeyError::Unknown(number))?, DataKeyRow::context(number));
+        let row = state.encryption.data_keys().get(&number).ok_or(KeyError::Unknown(number))?;
+        let context = DataKeyRow::context(number);
         let sealing_keys = self.secrets.current().keys(Purpose::SealedValues);
         let bytes = sealing_keys.iter().find_map(|key| key.open(&context, &row.sealed.0).ok());
         let key = Arc::new(DataKey::from_bytes(number, &bytes.ok_or(KeyError::Sealed(number))?)?);

@@ -20,7 +20,8 @@ pub fn copy_in_clear(
     let blob = state.contents.blob_of(contents);
     let (length, _) = state.contents.clear_digest(contents).ok_or(io::ErrorKind::NotFound)?;
     let mut opener = state.contents.key_of(blob).map(|_| Opener::new(keyring.clone(), blob, length, 0..length));
-    let (mut buffer, mut written_bytes) = (vec![0; PIECE_BYTES], 0);
+    let mut buffer = vec![0; PIECE_BYTES];
+    let mut written_bytes = 0;
     loop {
         let count = stored.read(&mut buffer)?;
         if count == 0 {

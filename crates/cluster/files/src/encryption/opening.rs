@@ -52,7 +52,8 @@ impl Opener {
         let Some(decryptor) = &self.decryptor else { return Ok(Bytes::new()) };
         let mut clear = mem::take(&mut self.incomplete);
         clear.reserve_exact(piece.len());
-        let (first, mut opened_bytes) = (self.wanted.start / CLEAR, 0);
+        let first = self.wanted.start / CLEAR;
+        let mut opened_bytes = 0;
         for index in first..self.wanted.end.div_ceil(CLEAR) {
             let sealed_bytes = (self.stored_length - HEADER - index * SEALED).min(SEALED) as usize;
             let missing = opened_bytes + sealed_bytes - clear.len();
@@ -79,7 +80,8 @@ impl Opener {
     fn take_header(&mut self, piece: &mut Bytes) -> Result<(), StreamError> {
         self.incomplete.extend_from_slice(&piece.split_to((HEADER_BYTES - self.incomplete.len()).min(piece.len())));
         if self.incomplete.len() == HEADER_BYTES {
-            let (header, damaged) = (mem::take(&mut self.incomplete), StreamError::Damaged { blob: self.blob });
+            let header = mem::take(&mut self.incomplete);
+            let damaged = StreamError::Damaged { blob: self.blob };
             let key = self.keyring.get(key_number(&header).map_err(|_| damaged.clone())?)?;
             self.decryptor = Some(Decryptor::new(&key, &context(self.blob), &header).map_err(|_| damaged)?);
         }

@@ -79,8 +79,10 @@ impl Appenders {
             open_segments: (0..shared.config.appenders.max(1)).map(|_| Arc::default()).collect(),
         };
         for (number, segment) in appenders.open_segments.iter().cloned().enumerate() {
-            let (shared, queue) = (Arc::clone(shared), Arc::clone(&appenders.queue));
-            let (loops, name) = (shared.config.loops.clone(), format!("blob-append-{number}"));
+            let shared = Arc::clone(shared);
+            let queue = Arc::clone(&appenders.queue);
+            let loops = shared.config.loops.clone();
+            let name = format!("blob-append-{number}");
             let thread = thread::Builder::new().name(name.clone()).spawn(move || {
                 let mut appender = Appender::new(shared);
                 loops.keep_blocking(&name, || appender.run(&queue, &segment));

@@ -55,7 +55,8 @@ fn is_worth_rewriting(segment: &SegmentUse, moved_per_freed: u64) -> bool {
 /// at the end.
 pub(crate) async fn compact(parts: &Arc<StoreParts>, limit: usize) -> Result<CompactionReport, StoreError> {
     let _alone = parts.compacting.lock().await;
-    let (shared, mut report) = (&parts.shared, CompactionReport::default());
+    let shared = &parts.shared;
+    let mut report = CompactionReport::default();
     let is_full = shared.space.measure()? < 2 * shared.config.reserve_bytes;
     let moved_per_freed = if is_full { MOVED_PER_FREED_WHEN_FULL } else { MOVED_PER_FREED };
     seal_wasteful(parts, moved_per_freed).await?;

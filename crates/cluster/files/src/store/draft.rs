@@ -73,7 +73,8 @@ impl Draft {
             block.is_changed = true;
             let end = offset.saturating_add(piece.len() as u64);
             self.note_written(offset, end);
-            (offset, bytes) = (end, rest);
+            offset = end;
+            bytes = rest;
         }
         Ok(())
     }
@@ -121,7 +122,8 @@ impl Draft {
             && other_end >= start
         {
             self.written.remove(&other_start);
-            (start, end) = (start.min(other_start), end.max(other_end));
+            start = start.min(other_start);
+            end = end.max(other_end);
         }
         self.written.insert(start, end);
     }
@@ -166,7 +168,8 @@ impl Draft {
         if !block.is_changed {
             return Ok(());
         }
-        let (shared, spill) = (Arc::clone(&self.parts.shared), self.spill.take());
+        let shared = Arc::clone(&self.parts.shared);
+        let spill = self.spill.take();
         let writing = self.parts.blocking(move || {
             let _reservation = shared.space.take(stored_length(BLOCK_BYTES))?;
             let create = || {

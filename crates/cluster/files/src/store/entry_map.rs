@@ -112,7 +112,8 @@ impl EntryMap {
     pub(super) fn remove(&mut self, blob: BlobId) -> Option<IndexEntry> {
         let (key, run) = self.runs.range_mut(..=blob).next_back()?;
         let at = position(run, blob).ok()?;
-        let (key, old) = (*key, run.remove(at));
+        let key = *key;
+        let old = run.remove(at);
         if run.is_empty() {
             self.runs.remove(&key);
         } else if run.capacity() - run.len() > RUN_GROWTH {
@@ -142,7 +143,8 @@ impl EntryMap {
     }
 
     fn unpack(&self, packed: &PackedEntry) -> IndexEntry {
-        let (created_ms, offset) = (packed.created_and_length >> LENGTH_BITS, packed.offset);
+        let created_ms = packed.created_and_length >> LENGTH_BITS;
+        let offset = packed.offset;
         let place = match packed.segment {
             IN_SUBFOLDER => LargePlace::Subfolder,
             IN_ONE_FOLDER => LargePlace::OneFolder,
@@ -184,7 +186,8 @@ mod tests {
 
     #[test]
     fn the_map_behaves_like_a_b_tree_while_it_grows_and_empties() {
-        let (mut map, mut expected) = (EntryMap::default(), BTreeMap::new());
+        let mut map = EntryMap::default();
+        let mut expected = BTreeMap::new();
         for (step, draw) in draws().take(40_000).enumerate() {
             let blob = BlobId(u128::from((draw >> 8) % 2_000));
             let is_removal = if step / 10_000 == 1 { !draw.is_multiple_of(1_000) } else { draw.is_multiple_of(4) };

@@ -130,7 +130,8 @@ impl FreeSpace {
             return Ok(());
         }
         let (bytes, inodes) = self.measure_with_inodes()?;
-        (known.free_bytes, known.free_inodes) = (bytes.saturating_sub(known.under_way_bytes), inodes);
+        known.free_bytes = bytes.saturating_sub(known.under_way_bytes);
+        known.free_inodes = inodes;
         known.taken_bytes = 0;
         known.looked_at = Some(Instant::now());
         let free_bytes = known.left_bytes();

@@ -89,7 +89,8 @@ fn replace_or_remove_index(shared: &Shared, number: u32, contents: &SegmentConte
 
 /// The disk space that is still allocated between and after the live records, excluding batch padding.
 pub(super) fn dead_bytes(live: &[IndexRow], file: &Metadata) -> u64 {
-    let (mut gap_bytes, mut end) = (0, SEGMENT_HEADER_BYTES as u64);
+    let mut gap_bytes = 0;
+    let mut end = SEGMENT_HEADER_BYTES as u64;
     let records = live.iter().map(|row| (u64::from(row.offset), row.end()));
     for (next_begin, next_end) in records.chain([(file.len(), file.len())]) {
         if next_begin != end.next_multiple_of(BLOCK) {

@@ -79,7 +79,8 @@ impl LargeFile {
         let file = match self.file.take() {
             Some(file) => file,
             None => {
-                let (path, flags) = (self.part.as_ref().ok_or(StoreError::Closed)?, OFlags::DIRECT.bits() as i32);
+                let path = self.part.as_ref().ok_or(StoreError::Closed)?;
+                let flags = OFlags::DIRECT.bits() as i32;
                 OpenOptions::new().write(true).custom_flags(flags).open(path).map_err(StoreError::io("open a blob"))?
             }
         };
@@ -92,7 +93,8 @@ impl LargeFile {
         if self.reserved_bytes > self.written_bytes {
             file.set_len(self.written_bytes).map_err(StoreError::io("truncate a blob to its length"))?;
         }
-        (self.reserved_bytes, self.rested_bytes) = (self.written_bytes, self.written_bytes);
+        self.reserved_bytes = self.written_bytes;
+        self.rested_bytes = self.written_bytes;
         // Without direct I/O, the kernel may forget a failed write-back of a closed file before the sync reports it.
         if fcntl_getfl(file).is_ok_and(|flags| flags.contains(OFlags::DIRECT)) {
             self.file = None;
@@ -103,7 +105,8 @@ impl LargeFile {
     /// Reserves space for the next writes to limit fragmentation. It does not reserve the whole announced length, or a client could claim
     /// the entire disk without sending any data.
     fn reserve(&mut self, end: u64) -> Result<(), StoreError> {
-        let (start, recent_bytes) = (self.reserved_bytes.max(self.written_bytes), end - self.rested_bytes);
+        let start = self.reserved_bytes.max(self.written_bytes);
+        let recent_bytes = end - self.rested_bytes;
         if end <= start || start >= self.announced || self.rested_bytes > 0 && recent_bytes < RESUMED_BYTES {
             return Ok(());
         }
@@ -145,7 +148,8 @@ impl LargeFile {
         self.reserve(end)?;
         let there_bytes = self.reserved_bytes.next_multiple_of(BLOCK_BYTES as u64).max(self.written_bytes);
         let _room = self.shared.space.take(end.saturating_sub(there_bytes))?;
-        let (gate, offset) = (Arc::clone(&self.shared.config.gate), self.written_bytes);
+        let gate = Arc::clone(&self.shared.config.gate);
+        let offset = self.written_bytes;
         let file = self.file()?;
         gate.before(DiskOperation::Write, block.len() as u64)
             .and_then(|()| file.write_all_at(block, offset))

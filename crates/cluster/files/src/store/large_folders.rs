@@ -53,7 +53,9 @@ fn load_folder(layout: &Layout, index: &Index, subfolder: Option<u16>) -> io::Re
         None => (layout.large(), LargePlace::OneFolder),
     };
     // File names do not include the creation time. Using the current time is safe: it restarts the sweep's grace period.
-    let (created_ms, mut ignored, mut first_ignored) = (now_ms(), 0_u64, None);
+    let created_ms = now_ms();
+    let mut ignored = 0_u64;
+    let mut first_ignored = None;
     for name in names_in(&folder)? {
         let name = name?;
         let belongs_here =
@@ -119,7 +121,8 @@ impl LargeFolders {
 impl Shared {
     /// Chooses the folder of a new blob, and creates it if necessary.
     fn prepare_place(&self, blob: BlobId) -> Result<LargePlace, StoreError> {
-        let (folders, number) = (&self.large_folders, subfolder_of(blob));
+        let folders = &self.large_folders;
+        let number = subfolder_of(blob);
         let folder = self.layout.subfolder(number);
         if !folder.is_dir() {
             folders.durable.lock().remove(&number);
@@ -145,7 +148,8 @@ impl Shared {
 
     /// Makes the name of a blob durable, and the names of new folders above it. The writer that created them may not have synced them yet.
     pub(crate) fn sync_large_name(&self, blob: BlobId, place: LargePlace) -> Result<(), StoreError> {
-        let (layout, number) = (&self.layout, subfolder_of(blob));
+        let layout = &self.layout;
+        let number = subfolder_of(blob);
         let is_new = place == LargePlace::Subfolder && !self.large_folders.durable.lock().contains(&number);
         let above = is_new.then(|| [layout.subfolders(), layout.large()]);
         for folder in [layout.large_folder(blob, place)].into_iter().chain(above.into_iter().flatten()) {

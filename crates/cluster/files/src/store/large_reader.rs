@@ -135,7 +135,8 @@ impl ReadAhead {
             let next = (self.position / READ_BYTES + 1) * READ_BYTES;
             let part = self.position..next.min(self.end);
             self.position = part.end;
-            let (reader, pool) = (Arc::clone(&self.reader), Arc::clone(&self.parts.shared.pool));
+            let reader = Arc::clone(&self.reader);
+            let pool = Arc::clone(&self.parts.shared.pool);
             self.reads.push_back(self.parts.runtime.spawn_blocking(move || reader.read(&pool, part)));
         }
     }
@@ -154,7 +155,9 @@ pub(crate) fn read_ahead(
     reader: LargeReader,
     range: Range<u64>,
 ) -> impl Stream<Item = Result<Bytes, StreamError>> + Send {
-    let (reader, position, end) = (Arc::new(reader), range.start, range.end);
+    let reader = Arc::new(reader);
+    let position = range.start;
+    let end = range.end;
     let mut state = ReadAhead { parts, reader, position, end, reads: VecDeque::new() };
     state.keep_reading();
     stream::unfold(state, |mut state| async move {

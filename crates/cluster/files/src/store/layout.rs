@@ -96,7 +96,9 @@ pub(crate) fn parse_subfolder_name(name: &str) -> Option<u16> {
 /// Parses the blob id and digest from the name of a large blob.
 pub(crate) fn parse_large_name(name: &str) -> Option<(BlobId, BlobDigest)> {
     let mut parts = name.split('-');
-    let (blob, length, hash) = (parts.next()?, parts.next()?, parts.next()?);
+    let blob = parts.next()?;
+    let length = parts.next()?;
+    let hash = parts.next()?;
     if parts.next().is_some() {
         return None;
     }

@@ -23,9 +23,11 @@ pub struct PartialCopy {
 impl PartialCopy {
     /// Streams the bytes, verifying them against the checksums computed on receipt.
     pub fn chunks(self) -> ChunkStream {
-        let (length, remains) = (self.length, Arc::new(self));
+        let length = self.length;
+        let remains = Arc::new(self);
         let read = move |offset: u64| {
-            let (remains, runtime) = (Arc::clone(&remains), remains.runtime.clone());
+            let runtime = remains.runtime.clone();
+            let remains = Arc::clone(&remains);
             async move { runtime.spawn_blocking(move || remains.piece(offset)).await.map_err(|_| StoreError::Closed)? }
         };
         stream::iter((0..length).step_by(PIECE_BYTES as usize)).then(read).boxed()

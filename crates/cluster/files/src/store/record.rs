@@ -76,7 +76,8 @@ pub(crate) fn record_span(length: u64) -> u64 {
 
 /// The whole disk blocks within the contents of the record at `offset`; often none.
 pub(crate) fn content_blocks(offset: u32, length: u64) -> Range<u64> {
-    let (begin, block) = (u64::from(offset) + RECORD_HEADER_BYTES as u64, BLOCK_BYTES as u64);
+    let begin = u64::from(offset) + RECORD_HEADER_BYTES as u64;
+    let block = BLOCK_BYTES as u64;
     let first = begin.next_multiple_of(block);
     first..((begin + length) / block * block).max(first)
 }

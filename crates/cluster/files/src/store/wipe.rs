@@ -75,7 +75,8 @@ fn wipe_segment(shared: &Shared, number: u32) -> io::Result<()> {
     let index = read_index(&shared.layout, number).ok_or_else(|| io::Error::other("its new index cannot be read"))?;
     shared.config.gate.before(DiskOperation::Write, 0)?;
     let file = File::options().read(true).write(true).open(shared.layout.segment(number))?;
-    let (salt, length) = (read_salt(&file, number)?, file.metadata()?.len());
+    let salt = read_salt(&file, number)?;
+    let length = file.metadata()?.len();
     let mut end = SEGMENT_HEADER_BYTES as u64;
     for row in &index.rows {
         wipe_gap(&file, salt, end..u64::from(row.offset).min(length))?;

@@ -114,7 +114,9 @@ impl BlobWriter {
         let record_limit_bytes = record_limit(&parts.shared, blob, &entering);
         let is_small = announced.is_none_or(|length| length <= record_limit_bytes);
         let state = State::Small { chunks: Vec::new(), length: 0 };
-        let (sums, algorithm, checksums) = (DigestSource::Later, HashAlgorithm::Sha256, Checksums::default());
+        let sums = DigestSource::Later;
+        let algorithm = HashAlgorithm::Sha256;
+        let checksums = Checksums::default();
         let mut writer = Self {
             parts,
             blob,
@@ -135,7 +137,8 @@ impl BlobWriter {
 
     fn become_large(&mut self) {
         let State::Small { chunks, length } = &mut self.state else { return };
-        let (waiting, waiting_bytes) = (mem::take(chunks), *length as usize);
+        let waiting = mem::take(chunks);
+        let waiting_bytes = *length as usize;
         let shared = Arc::clone(&self.parts.shared);
         let disk = Disk { shared, blob: self.blob, announced: self.announced, file: None };
         let disk = Some(BlockingWorker::new(disk, &self.parts.runtime));
@@ -284,7 +287,8 @@ impl BlobWriter {
         self.leave_burst();
         self.flush().await.ok()?;
         let State::Large { disk: Some(disk), .. } = &self.state else { return None };
-        let (file, runtime) = (disk.settle().await.ok()?.file?, self.parts.runtime.clone());
+        let file = disk.settle().await.ok()?.file?;
+        let runtime = self.parts.runtime.clone();
         let checksums = mem::take(&mut self.checksums);
         self.parts.blocking(move || Ok(file.into_remains(checksums, runtime))).await.ok()?
     }
@@ -354,7 +358,8 @@ impl BlobWriter {
     async fn finish_large(&mut self, actual: BlobDigest) -> Result<(), StoreError> {
         let State::Large { disk: Some(disk), .. } = &mut self.state else { return Err(StoreError::Closed) };
         let mut disk = disk.settle().await?;
-        let (entering, checksums) = (self.entering.clone(), mem::take(&mut self.checksums));
+        let entering = self.entering.clone();
+        let checksums = mem::take(&mut self.checksums);
         let finished = self.parts.blocking(move || {
             // The file does not exist yet if no bytes were written.
             disk.take_file()?.finish(actual, checksums, &entering)

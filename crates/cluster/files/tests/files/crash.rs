@@ -48,7 +48,8 @@ async fn an_unfinished_writer_leaves_nothing_behind() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn acknowledged_blobs_survive_and_unfinished_ones_are_swept() {
     let directory = tempfile::tempdir().unwrap();
-    let (live, copy) = (directory.path().join("live"), directory.path().join("copy"));
+    let live = directory.path().join("live");
+    let copy = directory.path().join("copy");
     let store = open(&live);
     put(&store, BlobId(1), &bytes_of(5_000, 1)).await.unwrap();
     put(&store, BlobId(2), &bytes_of(900_000, 2)).await.unwrap();
@@ -110,7 +111,8 @@ async fn uploaded_bytes_cannot_pass_for_segment_records() {
     let (_directory, foreign) = crashed_copy(3).await;
     let forged = fs::read(only_segment(&foreign)).unwrap();
     let directory = tempfile::tempdir().unwrap();
-    let (live, copy) = (directory.path().join("live"), directory.path().join("copy"));
+    let live = directory.path().join("live");
+    let copy = directory.path().join("copy");
     let store = open(&live);
     let padding = 4096 - 80;
     put(&store, BlobId(100), &Bytes::from([vec![0; padding], forged[4096..].to_vec()].concat())).await.unwrap();
@@ -138,7 +140,8 @@ async fn a_segment_without_a_valid_header_is_removed() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_the_complete_records_of_an_unsynced_batch_survive() {
     let directory = tempfile::tempdir().unwrap();
-    let (live, copy) = (directory.path().join("live"), directory.path().join("copy"));
+    let live = directory.path().join("live");
+    let copy = directory.path().join("copy");
     let disk = std::sync::Arc::new(FaultyDisk::default());
     let config = BlobStoreConfig { appenders: 1, gate: disk.clone(), ..config(&live) };
     let store = BlobStore::open(config, tokio::runtime::Handle::current()).unwrap();
@@ -173,7 +176,8 @@ async fn only_the_complete_records_of_an_unsynced_batch_survive() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leftover_index_is_not_applied_to_a_new_segment_with_the_same_number() {
     let directory = tempfile::tempdir().unwrap();
-    let (live, copy) = (directory.path().join("live"), directory.path().join("copy"));
+    let live = directory.path().join("live");
+    let copy = directory.path().join("copy");
     let store = open(&live);
     put(&store, BlobId(1), &bytes_of(5_000, 1)).await.unwrap();
     store.close().await;

@@ -53,7 +53,8 @@ async fn an_open_segment_is_removed_when_its_last_blob_is_deleted() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_segment_with_holes_survives_a_crash_and_the_loss_of_its_index() {
-    let (directory, length) = (tempfile::tempdir().unwrap(), 250_000);
+    let directory = tempfile::tempdir().unwrap();
+    let length = 250_000;
     let place = directory.path().join("running");
     let store = open_with(&place, Arc::new(OpenGate), 0);
     fill(&store, 40, length).await;
@@ -77,7 +78,8 @@ async fn a_segment_with_holes_survives_a_crash_and_the_loss_of_its_index() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_holes_are_punched_before_the_index_is_replaced() {
-    let (directory, disk) = (tempfile::tempdir().unwrap(), Arc::new(FaultyDisk::default()));
+    let directory = tempfile::tempdir().unwrap();
+    let disk = Arc::new(FaultyDisk::default());
     let store = open_with(directory.path(), disk.clone(), 0);
     fill(&store, 20, 100_000).await;
     delete(&store, 3..4).await;
@@ -90,7 +92,8 @@ async fn no_holes_are_punched_before_the_index_is_replaced() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn holes_are_punched_on_a_disk_without_room_for_the_new_index() {
-    let (directory, disk) = (tempfile::tempdir().unwrap(), Arc::new(FaultyDisk::default()));
+    let directory = tempfile::tempdir().unwrap();
+    let disk = Arc::new(FaultyDisk::default());
     let store = open_with(directory.path(), disk.clone(), 0);
     fill(&store, 20, 100_000).await;
     let before = used_bytes(directory.path());
@@ -107,7 +110,8 @@ async fn holes_are_punched_on_a_disk_without_room_for_the_new_index() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_segment_is_rewritten_if_punching_holes_does_not_help() {
     for (length, has_holes) in [(2_000, true), (100_000, false)] {
-        let (directory, disk) = (tempfile::tempdir().unwrap(), Arc::new(FaultyDisk::default()));
+        let directory = tempfile::tempdir().unwrap();
+        let disk = Arc::new(FaultyDisk::default());
         *disk.failing.lock() = (!has_holes).then_some((DiskOperation::Punch, io::ErrorKind::Unsupported));
         let store = open_with(directory.path(), disk.clone(), 0);
         fill(&store, 200, length).await;
@@ -129,7 +133,9 @@ async fn a_segment_is_rewritten_if_punching_holes_does_not_help() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_segment_larger_than_the_reserve_can_be_compacted_on_a_full_disk() {
-    let (directory, length, reserve_bytes) = (tempfile::tempdir().unwrap(), 4_000, 4 * MIB);
+    let directory = tempfile::tempdir().unwrap();
+    let length = 4_000;
+    let reserve_bytes = 4 * MIB;
     let store = open_with(directory.path(), Arc::new(OpenGate), 0);
     fill(&store, 2_000, length).await;
     store.close().await;
@@ -165,7 +171,8 @@ async fn a_segment_is_freed_even_if_there_was_no_room_for_its_index() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn short_lived_files_are_rarely_rewritten() {
-    let (directory, length) = (tempfile::tempdir().unwrap(), 60_000);
+    let directory = tempfile::tempdir().unwrap();
+    let length = 60_000;
     let store = open_with(directory.path(), Arc::new(OpenGate), 0);
     let mut moved = 0;
     // Each round represents a minute, and a file is kept for ten rounds.

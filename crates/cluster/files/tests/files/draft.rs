@@ -16,12 +16,15 @@ const MIB: usize = 1 << 20;
 async fn random_writes_reads_and_truncations_agree_with_a_vector() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path());
-    let (source, mut random) = (bytes_of(400_000, 1), StdRng::seed_from_u64(1));
+    let source = bytes_of(400_000, 1);
+    let mut random = StdRng::seed_from_u64(1);
     let mut below = |end: usize| random.next_u64() as usize % end;
-    let (mut draft, mut expected) = (store.draft(), Vec::new());
+    let mut draft = store.draft();
+    let mut expected = Vec::new();
     for round in 0..300 {
         // Some offsets are the boundaries of blocks.
-        let (offset, length) = (if round % 3 == 0 { below(24) << 17 } else { below(3 * MIB) }, 1 + below(300_000));
+        let offset = if round % 3 == 0 { below(24) << 17 } else { below(3 * MIB) };
+        let length = 1 + below(300_000);
         expected.resize(expected.len().max(offset + length), 0);
         match below(10) {
             0 => {
@@ -70,7 +73,9 @@ fn nameless_files(directory: &Path) -> Vec<PathBuf> {
 async fn the_disk_gets_only_ciphertext_which_differs_for_each_write_and_goes_with_the_draft() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path());
-    let (mut draft, clear, mut versions) = (store.draft(), vec![b'x'; 2 * MIB], Vec::new());
+    let mut draft = store.draft();
+    let clear = vec![b'x'; 2 * MIB];
+    let mut versions = Vec::new();
     for _ in 0..2 {
         draft.write(0, &clear).await.unwrap();
         let stored = std::fs::read(&nameless_files(directory.path())[0]).unwrap();

@@ -91,11 +91,14 @@ async fn a_broken_disk_is_not_reported_as_full() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_panic_fails_one_write_but_kills_no_thread() {
     let directory = tempfile::tempdir().unwrap();
-    let (disk, loops) = (Arc::new(FaultyDisk::default()), Loops::default());
+    let disk = Arc::new(FaultyDisk::default());
+    let loops = Loops::default();
     let config = BlobStoreConfig { appenders: 1, gate: disk.clone(), loops: loops.clone(), ..config(directory.path()) };
     let store = BlobStore::open(config, Handle::current()).unwrap();
     for (thread, size) in [("blob-append-0", 1_000), ("tokio", 1_000_000)] {
-        let (before, during, after) = (BlobId(size), BlobId(size + 1), BlobId(size + 2));
+        let before = BlobId(size);
+        let during = BlobId(size + 1);
+        let after = BlobId(size + 2);
         let bytes = bytes_of(size as usize, 1);
         put(&store, before, &bytes).await.unwrap();
         *disk.panics_in.lock() = Some(thread);

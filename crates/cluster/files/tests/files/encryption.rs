@@ -34,7 +34,8 @@ impl Scene {
             .apply(&Command::Members(CreateCluster { id: 1, name: "x".to_owned(), parameters: vec![], now_ms: 1 }))
             .unwrap();
         state.apply(&state.use_formats(Release::newest(), "test", 1)).unwrap();
-        let (state, secrets) = (Arc::new(Mutex::new(state)), SecretSet::new(ClusterSecret::generate().unwrap()));
+        let state = Arc::new(Mutex::new(state));
+        let secrets = SecretSet::new(ClusterSecret::generate().unwrap());
         let shared = Arc::clone(&state);
         let keyring = Keyring::new(secrets.clone().into(), move || Arc::new(shared.lock().clone()));
         let scene = Self { fleet: fleet(3), state, secrets, keyring };
@@ -84,10 +85,12 @@ impl Scene {
 async fn all_copies_are_the_same_ciphertext_and_every_range_reads_in_clear() {
     const C: usize = CHUNK_BYTES;
     for length in [0, 1, C - 1, C, C + 1, 4 * C, 16 * C, 200 * C + 17] {
-        let (scene, bytes) = (Scene::new(), bytes_of(length, 3));
+        let scene = Scene::new();
+        let bytes = bytes_of(length, 3);
         let upload = scene.upload(1, &bytes).await;
         assert_eq!(BlobDigest::clear(upload.sha256, upload.length), digest_of(&bytes));
-        let (stored, ciphertext) = (scene.stored(1, BLOB).await, upload.encryption.as_ref().unwrap().ciphertext);
+        let stored = scene.stored(1, BLOB).await;
+        let ciphertext = upload.encryption.as_ref().unwrap().ciphertext;
         assert_eq!(
             (BlobHash::of(HashAlgorithm::Blake3, &stored), stored.len() as u64),
             (ciphertext.hash, ciphertext.length)
@@ -159,14 +162,16 @@ impl ObjectSource for OneConnection {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_range_from_an_object_store_needs_one_connection() {
-    let (scene, bytes) = (Scene::new(), bytes_of(3 * CHUNK_BYTES, 5));
+    let scene = Scene::new();
+    let bytes = bytes_of(3 * CHUNK_BYTES, 5);
     let upload = scene.upload(1, &bytes).await;
     let store = OneConnection { object: scene.stored(1, BLOB).await, connection: Arc::new(Semaphore::new(1)) };
     for node in [1, 2] {
         scene.fleet.node(node).store.delete(BLOB).await.unwrap();
     }
     let config = FilesConfig { keyring: scene.keyring, objects: Some(Arc::new(store)), ..FilesConfig::default() };
-    let (files, range) = (scene.fleet.files_with(3, config), 2 * CHUNK_BYTES as u64..bytes.len() as u64);
+    let files = scene.fleet.files_with(3, config);
+    let range = 2 * CHUNK_BYTES as u64..bytes.len() as u64;
     let download = files.read_contents(Location::of_upload(BLOB, &upload), ByteRange::new(range)).await.unwrap();
     let pieces: Vec<Bytes> = download.chunks.map(Result::unwrap).collect().await;
     assert!(pieces.concat() == bytes[2 * CHUNK_BYTES..]);
@@ -174,7 +179,8 @@ async fn a_range_from_an_object_store_needs_one_connection() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_changed_byte_is_never_handed_out_and_another_copy_is_used() {
-    let (scene, bytes) = (Scene::new(), bytes_of(40 * CHUNK_BYTES + 5, 4));
+    let scene = Scene::new();
+    let bytes = bytes_of(40 * CHUNK_BYTES + 5, 4);
     let upload = scene.upload(1, &bytes).await;
     let intact = scene.stored(1, BLOB).await.to_vec();
     let late_chunk = HEADER_BYTES + 30 * (CHUNK_BYTES + TAG_BYTES);
@@ -206,7 +212,8 @@ async fn the_ciphertext_of_one_blob_does_not_pass_for_another() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn limits_lengths_and_checksums_apply_to_the_clear_bytes() {
-    let (scene, bytes) = (Scene::new(), bytes_of(300_000, 5));
+    let scene = Scene::new();
+    let bytes = bytes_of(300_000, 5);
     let exact = UploadRequest {
         length: Some(300_000),
         sha256: Some(sha256_of(&bytes)),
@@ -228,7 +235,8 @@ async fn limits_lengths_and_checksums_apply_to_the_clear_bytes() {
 async fn a_file_at_the_limit_is_still_carried_in_the_log() {
     let scene = Scene::new();
     for (length, is_carried) in [(0, true), (16 << 10, true), ((16 << 10) + 1, false)] {
-        let (bytes, blob) = (bytes_of(length, 6), BlobId(length as u128));
+        let bytes = bytes_of(length, 6);
+        let blob = BlobId(length as u128);
         let request = UploadRequest { gathered_max: 16 << 10, ..scene.fleet.request(blob.0, 2, &[2]) };
         let upload = scene.files(1).upload(request, body(&bytes, 1_000)).await.unwrap();
         let carried = upload.wrap(Command::Tick { now_ms: 1 }).carried_contents().map(|bytes| bytes.len() as u64);
@@ -248,7 +256,8 @@ async fn a_file_of_64_kib_takes_one_buffer_on_each_node() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_body_is_encrypted_correctly_in_pieces_of_any_size() {
-    let (scene, bytes) = (Scene::new(), bytes_of(70 * CHUNK_BYTES + 3, 2));
+    let scene = Scene::new();
+    let bytes = bytes_of(70 * CHUNK_BYTES + 3, 2);
     for (blob, piece) in (1_u128..).zip([61, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 255 << 10, bytes.len()]) {
         let upload = scene.files(1).upload(scene.fleet.request(blob, 2, &[2]), body(&bytes, piece)).await.unwrap();
         assert_eq!(BlobDigest::clear(upload.sha256, upload.length), digest_of(&bytes), "{piece}");
@@ -279,7 +288,8 @@ async fn nothing_is_stored_in_clear_if_the_key_cannot_be_opened() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn contents_that_were_just_deleted_are_still_read_in_clear() {
-    let (scene, bytes) = (Scene::new(), bytes_of(20_000, 7));
+    let scene = Scene::new();
+    let bytes = bytes_of(20_000, 7);
     scene.upload(1, &bytes).await;
     scene.fleet.files(1).upload(scene.fleet.request(2, 1, &[]), body(&bytes, 9_999)).await.unwrap();
     for blob in [BLOB, BlobId(2)] {
@@ -291,7 +301,8 @@ async fn contents_that_were_just_deleted_are_still_read_in_clear() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_interrupted_copy_yields_its_whole_chunks_in_clear() {
-    let (scene, bytes) = (Scene::new(), bytes_of(1 << 20, 8));
+    let scene = Scene::new();
+    let bytes = bytes_of(1 << 20, 8);
     scene.upload(1, &bytes).await;
     let (queue, mut remains) = tokio::sync::mpsc::channel(1);
     let service = FileService::new(scene.fleet.node(3).store.clone()).with_remains(queue);
@@ -307,7 +318,8 @@ async fn an_interrupted_copy_yields_its_whole_chunks_in_clear() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_other_node_hears_from_a_client_that_sends_less_than_a_chunk() {
-    let (scene, start) = (Scene::new(), bytes_of(64 << 10, 9));
+    let scene = Scene::new();
+    let start = bytes_of(64 << 10, 9);
     let other = Arc::clone(scene.fleet.node(2));
     // The client sends single bytes until the other node has received two empty pieces.
     let trickle = stream::unfold(other, |other| async move {

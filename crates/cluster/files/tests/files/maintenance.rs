@@ -41,7 +41,8 @@ async fn a_flipped_bit_is_detected_and_repaired_from_another_holder() {
 async fn a_transient_error_does_not_count_as_damage() {
     let fleet = fleet(2);
     let files = fleet.files(1);
-    let (blob, bytes) = (BlobId(1), bytes_of(800_000, 1));
+    let blob = BlobId(1);
+    let bytes = bytes_of(800_000, 1);
     files.upload(fleet.request(1, 2, &[2]), body(&bytes, 9_000)).await.unwrap();
     let path = files_below(&fleet.node(1).store.directory().join("large")).remove(0);
     let aside = fleet.node(1).store.directory().join("aside");
@@ -62,7 +63,8 @@ async fn a_transient_error_does_not_count_as_damage() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_search_for_damage_marks_corrupt_and_vanished_copies() {
     let fleet = fleet(1);
-    let (files, store) = (fleet.files(1), &fleet.node(1).store);
+    let files = fleet.files(1);
+    let store = &fleet.node(1).store;
     for (blob, size) in [(1_u128, 800_000), (2, 800_000), (3, 5_000), (4, 800_000)] {
         let bytes = bytes_of(size, blob as u64);
         files.upload(fleet.request(blob, 1, &[]), body(&bytes, 9_000)).await.unwrap();
@@ -98,7 +100,8 @@ async fn a_repair_from_corrupted_data_is_rejected() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_batch_brings_exactly_the_intact_blobs_in_one_stream() {
     let fleet = fleet(2);
-    let (files, holder) = (fleet.files(1), fleet.node(2));
+    let files = fleet.files(1);
+    let holder = fleet.node(2);
     let sizes = [0, 5_000, 5_000, 5_000, 5_000, BATCHED_BYTES_MAX as usize + 1, BATCHED_BYTES_MAX as usize, 1];
     let mut copies = Vec::new();
     for (blob, size) in (0_u128..).zip(sizes) {
@@ -196,7 +199,8 @@ async fn reads_never_fail_while_compaction_moves_blobs() {
     }
     let done = Arc::new(std::sync::atomic::AtomicBool::new(false));
     let reading = tokio::spawn({
-        let (store, done) = (store.clone(), done.clone());
+        let store = store.clone();
+        let done = done.clone();
         async move {
             let mut reads = 0;
             while !done.load(std::sync::atomic::Ordering::SeqCst) || reads < 20 {

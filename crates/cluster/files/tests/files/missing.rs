@@ -54,7 +54,8 @@ fn store(state: &mut State, blob: u128) {
 }
 
 fn append(state: &mut State, blob: u128) {
-    let (id, expires_ms) = (UploadId(1), 100_000);
+    let id = UploadId(1);
+    let expires_ms = 100_000;
     let open = Command::Uploads(OpenUpload(OpenUpload {
         account: alice(),
         id,

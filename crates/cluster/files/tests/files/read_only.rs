@@ -17,7 +17,8 @@ fn blob(size: usize) -> (BlobId, bytes::Bytes) {
 
 /// The directory as a killed process leaves it: its last segments have no index.
 async fn left_by_a_crash() -> tempfile::TempDir {
-    let (running, left) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let running = tempfile::tempdir().unwrap();
+    let left = tempfile::tempdir().unwrap();
     let store = open(running.path());
     for (id, bytes) in SIZES.map(blob) {
         put(&store, id, &bytes).await.unwrap();

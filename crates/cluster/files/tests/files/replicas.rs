@@ -49,7 +49,8 @@ async fn an_upload_has_its_copies_for_every_value_size_and_layout() {
         for ((value, length), blob) in cases.zip((1..).map(BlobId)) {
             let case = format!("Files.replicas={value}, {length} bytes, {members} with {voters} voters");
             scene.set(REPLICAS, &value.to_string());
-            let (needed, state) = (value.clamp(least, most), scene.state.lock().clone());
+            let needed = value.clamp(least, most);
+            let state = scene.state.lock().clone();
             assert_eq!(state.replica_shortfall().is_some(), needed < value, "{case}");
             let request = UploadRequest { gathered_max: CARRIED_MAX, ..scene.plan(blob) };
             let stored = scene.files(1).upload(request, body(&bytes_of(length, 1), 60_000)).await;
@@ -73,7 +74,8 @@ async fn a_value_that_is_raised_during_an_upload_gets_real_copies() {
     for (members, is_raised_before_end) in [("- - -", true), ("- - -", false), ("-f - - -", false)] {
         let scene = Scene::of(members);
         for (length, blob) in LENGTHS.into_iter().zip((1..).map(BlobId)) {
-            let (files, bytes) = (scene.files(1), bytes_of(length, 1));
+            let files = scene.files(1);
+            let bytes = bytes_of(length, 1);
             scene.set(REPLICAS, "2");
             let request = UploadRequest { gathered_max: CARRIED_MAX, ..scene.plan(blob) };
             let raise = stream::once(async {

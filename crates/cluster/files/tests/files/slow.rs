@@ -33,7 +33,10 @@ fn has_direct_io(folder: &Path) -> bool {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_upload_that_rests_after_a_burst_holds_one_buffer_and_no_file_on_each_node() {
-    let (fleet, bytes, burst_bytes, count) = (fleet(2), bytes_of(4 << 20, 1), 1_500_000, 4);
+    let fleet = fleet(2);
+    let bytes = bytes_of(4 << 20, 1);
+    let burst_bytes = 1_500_000;
+    let count = 4;
     let (resume, resumed) = oneshot::channel::<()>();
     let resumed = resumed.shared();
     let begin = |blob: usize| {
@@ -44,7 +47,8 @@ async fn an_upload_that_rests_after_a_burst_holds_one_buffer_and_no_file_on_each
     };
     let uploads: Vec<_> = (0..count).map(begin).collect();
     for node in fleet.nodes.values() {
-        let (store, incoming) = (&node.store, node.store.directory().join("incoming"));
+        let store = &node.store;
+        let incoming = node.store.directory().join("incoming");
         let is_written = |file: &std::path::PathBuf| {
             let written = file.metadata().unwrap();
             written.len() as usize == burst_bytes / SMALLEST_BUFFER * SMALLEST_BUFFER
@@ -69,7 +73,8 @@ async fn an_upload_that_rests_after_a_burst_holds_one_buffer_and_no_file_on_each
 async fn a_small_slow_blob_leaves_the_memory_when_there_is_no_room_for_it() {
     let directory = tempfile::tempdir().unwrap();
     let config = BlobStoreConfig { upload_buffer_bytes: 512 << 10, ..config(directory.path()) };
-    let (store, bytes) = (BlobStore::open(config, Handle::current()).unwrap(), bytes_of(250_000, 2));
+    let store = BlobStore::open(config, Handle::current()).unwrap();
+    let bytes = bytes_of(250_000, 2);
     let (resume, resumed) = oneshot::channel::<()>();
     let source = pausing(&bytes, 200_000, resumed.shared()).map(|piece| Ok::<_, StreamError>(piece.unwrap()));
     let service = FileService::new(store.clone());
@@ -84,7 +89,8 @@ async fn a_small_slow_blob_leaves_the_memory_when_there_is_no_room_for_it() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_fast_blob_and_a_draft_get_by_with_small_buffers_when_the_memory_is_exhausted() {
     let directory = tempfile::tempdir().unwrap();
-    let (store, bytes) = (open(directory.path()), bytes_of(3 << 20, 3));
+    let store = open(directory.path());
+    let bytes = bytes_of(3 << 20, 3);
     let _others = store.buffers().uploads().charge(usize::MAX / 2);
     let source = body(&bytes, 100_000).map(|piece| Ok::<_, StreamError>(piece.unwrap()));
     let stored = FileService::new(store.clone()).handle_put(BlobId(1), None, source.boxed(), None).await;

@@ -58,7 +58,8 @@ async fn reopen(store: BlobStore) -> BlobStore {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn blobs_are_read_and_removed_in_both_places() {
     let directory = tempfile::tempdir().unwrap();
-    let (store, bytes) = (reopen(upgraded_store(directory.path()).await).await, bytes_of(LARGE, 1));
+    let store = reopen(upgraded_store(directory.path()).await).await;
+    let bytes = bytes_of(LARGE, 1);
     let stopped = ReadOnlyStore::open(directory.path()).unwrap();
     for blob in [1, 2, 3, 4099].map(BlobId) {
         assert_eq!(get(&store, blob, ByteRange::ALL).await.unwrap(), bytes);
@@ -73,7 +74,8 @@ async fn blobs_are_read_and_removed_in_both_places() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_blob_never_keeps_a_file_in_both_places() {
     let directory = tempfile::tempdir().unwrap();
-    let (store, bytes) = (reopen(upgraded_store(directory.path()).await).await, bytes_of(LARGE, 1));
+    let store = reopen(upgraded_store(directory.path()).await).await;
+    let bytes = bytes_of(LARGE, 1);
     put(&store, BlobId(1), &bytes).await.unwrap();
     assert_eq!(counts(directory.path()), (2, 2), "a repeated request keeps the first file");
     let replaced = large_files(directory.path()).0.remove(1);

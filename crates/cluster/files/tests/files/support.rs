@@ -140,7 +140,8 @@ pub(crate) struct FaultyDisk {
 
 impl DiskGate for FaultyDisk {
     fn before(&self, operation: DiskOperation, _: u64) -> io::Result<()> {
-        let (panics_in, thread) = (*self.panics_in.lock(), std::thread::current());
+        let panics_in = *self.panics_in.lock();
+        let thread = std::thread::current();
         let is_told = panics_in.is_some_and(|name| thread.name().is_some_and(|own| own.starts_with(name)));
         assert!(!is_told, "told to panic");
         if operation == DiskOperation::Sync {
@@ -176,7 +177,9 @@ pub(crate) struct SmallDisk {
 
 impl SmallDisk {
     pub(crate) fn new(directory: &Path, capacity_bytes: u64) -> Arc<Self> {
-        let (directory, looks, lowest_bytes) = (directory.to_path_buf(), 0.into(), capacity_bytes.into());
+        let directory = directory.to_path_buf();
+        let looks = 0.into();
+        let lowest_bytes = capacity_bytes.into();
         Arc::new(Self { directory, capacity_bytes, looks, lowest_bytes })
     }
 

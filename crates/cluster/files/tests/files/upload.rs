@@ -43,7 +43,8 @@ async fn a_small_upload_stays_in_memory() {
         (5, GATHERED_MAX + 1, GATHERED_MAX, false),
         (6, 0, 0, false),
     ] {
-        let (bytes, asked) = (bytes_of(size, 4), fleet.node(2).asked.load(Ordering::SeqCst));
+        let bytes = bytes_of(size, 4);
+        let asked = fleet.node(2).asked.load(Ordering::SeqCst);
         let request = || UploadRequest { gathered_max: most, ..fleet.request(blob, 2, &[2, 3]) };
         let stored = fleet.files(1).upload(request(), body(&bytes, 700)).await.unwrap();
         assert_eq!((stored.sha256, stored.nodes), (sha256_of(&bytes), ids(&[1, 2])));
@@ -67,7 +68,8 @@ async fn a_copy_is_verified_only_against_its_seal() {
     let service = FileService::new(fleet.node(1).store.clone());
     for (blob, size) in [(1, 10_000), (2, 900_000)] {
         let bytes = bytes_of(size, 1);
-        let (right, digest) = (crc32fast::hash(&bytes), digest_of(&bytes));
+        let right = crc32fast::hash(&bytes);
+        let digest = digest_of(&bytes);
         let longer = BlobDigest { length: digest.length + 1, ..digest };
         let put = async |seal: Option<Seal>| {
             let (sealed, coming) = tokio::sync::oneshot::channel();
@@ -92,7 +94,8 @@ async fn a_copy_is_verified_only_against_its_seal() {
 async fn an_interrupted_copy_keeps_its_verified_bytes_but_leaves_no_file() {
     const PIECE: usize = 256 << 10;
     let directory = tempfile::tempdir().unwrap();
-    let (store, (queue, mut remains)) = (open(directory.path()), tokio::sync::mpsc::channel(1));
+    let store = open(directory.path());
+    let (queue, mut remains) = tokio::sync::mpsc::channel(1);
     let service = FileService::new(store.clone()).with_remains(queue);
     // At least one byte must be missing, even if the client has sent everything.
     for (came, kept) in [(PIECE, 0), (4 * PIECE, 3 * PIECE), (4 * PIECE + 5, 3 * PIECE), (5 * PIECE + 9, 4 * PIECE)] {
@@ -132,11 +135,13 @@ async fn small_files_can_be_read_directly_from_the_log() {
 async fn bytes_from_a_slow_client_are_forwarded_before_the_chunk_is_full() {
     let fleet = fleet(2);
     let bytes = bytes_of(70_003, 4);
-    let (source, node) = (bytes.clone(), Arc::clone(fleet.node(2)));
+    let source = bytes.clone();
+    let node = Arc::clone(fleet.node(2));
     // A new chunk starts within the second piece, and the third piece is shorter than a chunk.
     let pieces = [(0, 1_000), (1_000, 70_000), (70_000, 70_003)];
     let slow = stream::iter(pieces).then(move |(from, to)| {
-        let (source, node) = (source.clone(), Arc::clone(&node));
+        let source = source.clone();
+        let node = Arc::clone(&node);
         async move {
             let came = || node.received.load(Ordering::SeqCst) == from as u64;
             wait_until("the other node has what came so far", came).await;
@@ -225,7 +230,8 @@ async fn the_body_must_match_the_announced_length_and_checksum() {
     wait_until("nothing is left", || fleet.nodes.values().all(|node| node.store.is_empty())).await;
     // Use a new id, since every upload has its own.
     let mut right = fleet.request(2, 2, &[2]);
-    (right.sha256, right.length) = (Some(sha256_of(&bytes)), Some(500_000));
+    right.sha256 = Some(sha256_of(&bytes));
+    right.length = Some(500_000);
     files.upload(right, body(&bytes, 9_000)).await.unwrap();
 }
 

@@ -51,7 +51,8 @@ async fn assert_only_the_others_are_left(store: &BlobStore) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_open_segment_is_wiped_and_survives_the_loss_of_its_index() {
     let directory = tempfile::tempdir().unwrap();
-    let (place, copy) = (directory.path().join("running"), directory.path().join("copy"));
+    let place = directory.path().join("running");
+    let copy = directory.path().join("copy");
     let store = filled(&place).await;
     assert!(holds(&place, MARKER));
     store.wipe().await.unwrap();
@@ -70,7 +71,8 @@ async fn an_open_segment_is_wiped_and_survives_the_loss_of_its_index() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_compaction_left_before_a_restart_is_wiped() {
     let directory = tempfile::tempdir().unwrap();
-    let (place, copy) = (directory.path().join("running"), directory.path().join("copy"));
+    let place = directory.path().join("running");
+    let copy = directory.path().join("copy");
     filled(&place).await.compact(0).await.unwrap();
     copy_folder(&place, &copy);
     let store = open_default(&copy);
@@ -82,7 +84,8 @@ async fn what_compaction_left_before_a_restart_is_wiped() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_blob_is_unconfirmed_until_the_state_has_listed_it() {
     let directory = tempfile::tempdir().unwrap();
-    let (place, copy) = (directory.path().join("running"), directory.path().join("copy"));
+    let place = directory.path().join("running");
+    let copy = directory.path().join("copy");
     let store = open_default(&place);
     for blob in [0, 2, 10] {
         put(&store, BlobId(blob), &contents(blob)).await.unwrap();

@@ -56,7 +56,8 @@ impl Scene {
     /// `f` if the log knows that its disk is full.
     pub(crate) fn of(members: &str) -> Self {
         let members: Vec<_> = members.split(' ').map(|word| word.split_at(1)).zip(1..).collect();
-        let (fleet, state) = (fleet(members.len() as u64), Arc::default());
+        let fleet = fleet(members.len() as u64);
+        let state = Arc::default();
         let scene =
             Self { fleet, state, bytes: Bytes::new(), zone_patience: NEVER, replica_patience: NEVER, voters: 3 };
         scene.apply(&Command::Members(CreateCluster { id: 1, name: "x".to_owned(), parameters: vec![], now_ms: 1 }));
@@ -115,7 +116,9 @@ impl Scene {
     }
 
     pub(crate) fn set(&self, name: &str, value: &str) {
-        let (name, value, changed_by) = (name.to_owned(), Some(value.to_owned()), String::new());
+        let name = name.to_owned();
+        let value = Some(value.to_owned());
+        let changed_by = String::new();
         self.apply(&Command::set_parameter(
             ParameterChange { name, node: None, value, expected_version: None },
             changed_by,
@@ -125,7 +128,8 @@ impl Scene {
 
     fn declare_lost(&self, nodes: &[u64]) {
         for &node in nodes {
-            let (session, reason) = (SessionId(node), String::new());
+            let session = SessionId(node);
+            let reason = String::new();
             self.apply(&Command::Members(NodeLost { node: NodeId(node), session, reason, now_ms: 1 }));
         }
     }
@@ -152,7 +156,8 @@ impl Scene {
     }
 
     pub(crate) fn files(&self, node: u64) -> Files {
-        let (state, voters) = (Arc::clone(&self.state), self.voters);
+        let state = Arc::clone(&self.state);
+        let voters = self.voters;
         let config = FilesConfig {
             log_copies: Arc::new(move || voters / 2 + 1),
             state: Arc::new(move || Some(Arc::new(state.lock().clone()))),
@@ -173,7 +178,9 @@ impl Scene {
 
     /// Starts an upload through node 1. Its first copy goes to node 3 if that node runs.
     fn upload(&self) -> Uploading {
-        let (files, body, request) = (self.files(1), body(&self.bytes, 60_000), self.plan(BLOB));
+        let files = self.files(1);
+        let body = body(&self.bytes, 60_000);
+        let request = self.plan(BLOB);
         tokio::spawn(async move { files.upload(request, body).await })
     }
 
@@ -184,7 +191,8 @@ impl Scene {
         }
         self.set_mood(&[3], mood_of_near_holder);
         let upload = StoredBlob::plain(sha256_of(&self.bytes), self.bytes.len() as u64, vec![NodeId(1), NodeId(3)]);
-        let (files, location) = (self.files(4), Location::of_upload(BLOB, &upload));
+        let files = self.files(4);
+        let location = Location::of_upload(BLOB, &upload);
         tokio::spawn(async move {
             collect(files.read_contents(location, ByteRange::ALL).await.unwrap().chunks, 1 << 30).await.unwrap()
         })
@@ -267,7 +275,8 @@ async fn the_only_node_of_a_zone_gets_its_copy_after_a_cut_during_the_upload() {
         has_paused.send(()).unwrap();
         proceeds.await.map(|()| Bytes::new()).map_err(std::io::Error::other)
     });
-    let (files, source) = (scene.files(1), body(&scene.bytes, 60_000).chain(pause));
+    let files = scene.files(1);
+    let source = body(&scene.bytes, 60_000).chain(pause);
     let request = UploadRequest { candidates: vec![NodeId(3), NodeId(2)], ..scene.fleet.request(BLOB.0, 2, &[]) };
     let uploading = tokio::spawn(async move { files.upload(request, source).await });
     wait_until("the stream hangs", || scene.fleet.node(3).received.load(Ordering::SeqCst) > 1 << 20).await;

@@ -36,7 +36,8 @@ pub(super) struct Builder {
 impl Builder {
     pub(super) fn read(store: &dyn SegmentStore, state: &State, segment: &Segment) -> Result<Self, SegmentError> {
         let records = SegmentReader::open(store, state, segment)?.into_records(store, state);
-        let (mut builder, undelivered_kind) = (Self::new(MEMORY_BYTES_MAX), transfers::undelivered_kinds(state));
+        let mut builder = Self::new(MEMORY_BYTES_MAX);
+        let undelivered_kind = transfers::undelivered_kinds(state);
         for record in records {
             let record = record?;
             let key = record.key();
@@ -90,8 +91,10 @@ impl Builder {
         if text.is_empty() || self.memory_left == 0 {
             return;
         }
-        let (lower, mut used) = (folded(text), 0);
-        let (bytes, pairs) = (lower.as_bytes(), &mut self.pairs[(field as usize - 1) << 16..]);
+        let lower = folded(text);
+        let mut used = 0;
+        let bytes = lower.as_bytes();
+        let pairs = &mut self.pairs[(field as usize - 1) << 16..];
         let byte_at = |at: usize| bytes.get(at).map_or(0, |byte| usize::from(*byte));
         let mut trigram = (byte_at(0) << 8) | byte_at(1);
         for at in 0..bytes.len() {

@@ -94,7 +94,8 @@ impl StorageBackend for Image {
     }
 
     fn write(&self, offset: u64, mut data: &[u8]) -> Result<(), BackendError> {
-        let (mut image, mut offset) = (self.0.lock(), offset as usize);
+        let mut image = self.0.lock();
+        let mut offset = offset as usize;
         while !data.is_empty() {
             let within = offset % PAGE_BYTES;
             let (part, rest) = data.split_at(data.len().min(PAGE_BYTES - within));
@@ -113,7 +114,8 @@ impl StorageBackend for Image {
 impl Image {
     /// Returns the size of the file. The file is not synced: what a crash leaves fails its authentication, and is rebuilt.
     pub(super) fn save(self, path: &Path, key: &IndexKey, segment: BlobId) -> io::Result<u64> {
-        let (ImagePages { length, pages }, salt) = (std::mem::take(&mut *self.0.lock()), random::<SALT_BYTES>()?);
+        let ImagePages { length, pages } = std::mem::take(&mut *self.0.lock());
+        let salt = random::<SALT_BYTES>()?;
         let key = key.of_file(segment, &salt)?;
         let file = File::options().write(true).create(true).truncate(true).mode(0o600).open(path)?;
         let mut file = BufWriter::with_capacity(1 << 20, file);
@@ -121,7 +123,8 @@ impl Image {
             key.seal_in_place_append_tag(nonce(number), Aad::empty(), &mut bytes).map_err(|_| damaged())?;
             file.write_all(&bytes).map(|()| bytes.len())
         };
-        let (mut table, mut size) = (length.to_le_bytes().to_vec(), 0);
+        let mut table = length.to_le_bytes().to_vec();
+        let mut size = 0;
         for (number, page) in pages.into_iter().enumerate() {
             let stored = if page.is_empty() { 0 } else { write(number, page)? };
             table.extend((stored as u16).to_le_bytes());
@@ -150,18 +153,20 @@ pub(super) struct EncryptedFile {
 impl EncryptedFile {
     pub(super) fn open(file: File, key: &IndexKey, segment: BlobId) -> io::Result<Self> {
         let size_bytes = file.metadata()?.len();
-        let (mut trailer, trailer_at) =
-            ([0; TRAILER_BYTES], size_bytes.checked_sub(TRAILER_BYTES as u64).ok_or_else(damaged)?);
+        let mut trailer = [0; TRAILER_BYTES];
+        let trailer_at = size_bytes.checked_sub(TRAILER_BYTES as u64).ok_or_else(damaged)?;
         file.read_exact_at(&mut trailer, trailer_at)?;
         let (salt, table_bytes) = trailer.split_last_chunk::<4>().ok_or_else(damaged)?;
-        let (key, table_bytes) = (key.of_file(segment, salt)?, u32::from_le_bytes(*table_bytes) as usize);
+        let key = key.of_file(segment, salt)?;
+        let table_bytes = u32::from_le_bytes(*table_bytes) as usize;
         let table_at = trailer_at.checked_sub(table_bytes as u64).filter(|_| table_bytes <= TABLE_BYTES_MAX);
         let table_at = table_at.ok_or_else(damaged)?;
         let mut table = vec![0; table_bytes];
         file.read_exact_at(&mut table, table_at)?;
         let table = key.open_in_place(nonce(TABLE_NUMBER), Aad::empty(), &mut table).map_err(|_| damaged())?;
         let (length, lengths) = table.split_first_chunk::<8>().ok_or_else(damaged)?;
-        let (mut offsets, mut end) = (Vec::with_capacity(lengths.len() / 2 + 1), 0);
+        let mut offsets = Vec::with_capacity(lengths.len() / 2 + 1);
+        let mut end = 0;
         offsets.push(0);
         for stored in lengths.as_chunks::<2>().0 {
             end += u64::from(u16::from_le_bytes(*stored));

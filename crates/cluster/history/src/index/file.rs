@@ -124,7 +124,9 @@ impl IndexFile {
 
     /// The first key of a record from `key` on, in this order.
     pub(super) fn key_from(&self, key: u64, order: Order) -> io::Result<Option<u64>> {
-        let (wanted, mut below, mut not_below) = (terms::of_key(key), None, None);
+        let wanted = terms::of_key(key);
+        let mut below = None;
+        let mut not_below = None;
         self.scan(wanted, |term, _, _| {
             *(if term < wanted { &mut below } else { &mut not_below }) = Some(term);
             Ok(term < wanted)
@@ -143,7 +145,8 @@ impl IndexFile {
     fn scan(&self, from: u64, mut visit: impl FnMut(u64, u32, &[u8]) -> io::Result<bool>) -> io::Result<()> {
         for page in self.table.range(from..).map_err(io::Error::other)? {
             let (_, value) = page.map_err(io::Error::other)?;
-            let (mut rest, mut term) = (value.value(), 0);
+            let mut rest = value.value();
+            let mut term = 0;
             while !rest.is_empty() {
                 let ((distance, tag), body) =
                     postcard::take_from_bytes::<(u64, u32)>(rest).map_err(io::Error::other)?;

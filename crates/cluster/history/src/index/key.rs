@@ -34,7 +34,8 @@ impl IndexKey {
 
     /// Writes the file, unless it has this key under the current secret.
     pub(super) fn save(&self, path: &Path, secrets: &SecretSet) -> io::Result<()> {
-        let (key, sealed) = (secrets.current().derive(Purpose::KeyFiles), fs::read(path).unwrap_or_default());
+        let key = secrets.current().derive(Purpose::KeyFiles);
+        let sealed = fs::read(path).unwrap_or_default();
         if key.open(CONTEXT, &sealed).is_ok_and(|bytes| bytes == self.0) {
             return Ok(());
         }

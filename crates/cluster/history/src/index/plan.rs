@@ -71,7 +71,8 @@ impl Plan {
             [first, second] => Self::Terms(term(first, second, 0)..=term(first, second, u8::MAX)),
             ref bytes => {
                 // Names differ more at their ends than in their folders.
-                let (trigrams, mut seen) = (bytes.windows(3).rev(), BTreeSet::new());
+                let trigrams = bytes.windows(3).rev();
+                let mut seen = BTreeSet::new();
                 let terms = trigrams.map(|three| term(three[0], three[1], three[2])).filter(|term| seen.insert(*term));
                 Self::All(terms.take(TRIGRAMS_MAX).map(|term| Self::Terms(term..=term)).collect())
             }

@@ -13,7 +13,8 @@ fn index_of(names: &[String], memory_bytes: usize) -> IndexFile {
         builder.end_record(key);
     }
     let folder = tempfile::tempdir().unwrap();
-    let (path, segment) = (folder.path().join("file"), BlobId(1));
+    let path = folder.path().join("file");
+    let segment = BlobId(1);
     let key = IndexKey::load(&path, &SecretSet::new(ClusterSecret::generate().unwrap())).unwrap();
     file::database_of(builder.into_pages().unwrap()).unwrap().save(&path, &key, segment).unwrap();
     assert!(EncryptedFile::open(File::open(&path).unwrap(), &key, BlobId(2)).is_err());
@@ -22,7 +23,8 @@ fn index_of(names: &[String], memory_bytes: usize) -> IndexFile {
 
 /// The candidates among records with these names, for each part.
 fn candidates(names: &[String], memory_bytes: usize, parts: &[&str]) -> Vec<Vec<u32>> {
-    let (file, plan) = (index_of(names, memory_bytes), |part: &str| Plan::of(&Hint::Name(part.to_owned())));
+    let file = index_of(names, memory_bytes);
+    let plan = |part: &str| Plan::of(&Hint::Name(part.to_owned()));
     parts.iter().map(|part| plan(part).candidates(&file, names.len() as u32).unwrap().iter().collect()).collect()
 }
 

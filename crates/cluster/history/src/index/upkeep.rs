@@ -104,14 +104,16 @@ impl Index {
             return false;
         }
         let Some(segment) = self.ledger.lock().begin_next() else { return false };
-        let (id, _in_progress) = (segment.contents, InProgress(self, segment.contents));
+        let id = segment.contents;
+        let _in_progress = InProgress(self, segment.contents);
         let saved = if segment.records * ROOM_PER_RECORD_BYTES > room_bytes {
             Err(io::Error::other("the disk has too little free space"))
         } else {
             match Builder::read(store, state, &segment) {
                 Ok(builder) => self.save(id, builder),
                 Err(error) => {
-                    let (mut ledger, cause) = (self.ledger.lock(), Some(GapCause::of(&error)));
+                    let mut ledger = self.ledger.lock();
+                    let cause = Some(GapCause::of(&error));
                     if ledger.obstacle(id) != cause {
                         tracing::warn!(segment = %id, %error, "a segment of the history cannot be indexed");
                     }
@@ -149,7 +151,8 @@ impl Index {
     }
 
     fn save(&self, segment: BlobId, builder: Builder) -> io::Result<u64> {
-        let (image, path) = (file::database_of(builder.into_pages()?)?, self.path_of(segment));
+        let image = file::database_of(builder.into_pages()?)?;
+        let path = self.path_of(segment);
         let unfinished = path.with_extension("new");
         let saved = image.save(&unfinished, &self.key, segment);
         saved.and_then(|bytes| fs::rename(&unfinished, &path).map(|()| bytes)).inspect_err(|_| {
@@ -159,7 +162,8 @@ impl Index {
     }
 
     fn survey_if_due(&self, state: &State) -> io::Result<()> {
-        let (_surveying, secrets) = (self.surveying.lock(), self.secrets.current());
+        let _surveying = self.surveying.lock();
+        let secrets = self.secrets.current();
         let totals = STREAMS.map(|stream| state.history.totals(stream));
         let totals = totals.map(|totals| (totals.segments, totals.records, totals.bytes));
         let mark = Mark { totals, secret: secrets.current().fingerprint() };
@@ -190,7 +194,8 @@ impl Index {
     /// Deletes everything but the key and the files of the state's segments. Returns the segments whose files were known before, and those
     /// whose files exist.
     fn tidy_folder(&self, state: &State) -> io::Result<(HashSet<BlobId>, HashSet<BlobId>)> {
-        let (known, mut listed) = (self.ledger.lock().files.keys().copied().collect(), HashSet::new());
+        let known = self.ledger.lock().files.keys().copied().collect();
+        let mut listed = HashSet::new();
         for entry in fs::read_dir(&self.folder)? {
             let path = entry?.path();
             let segment = path.file_stem().and_then(|stem| stem.to_str()?.parse::<BlobId>().ok());

@@ -71,7 +71,8 @@ impl Coverage {
         let Some(known) = self.gaps.iter_mut().find(|known| known.segment == gap.segment) else {
             return self.gaps.push(gap);
         };
-        (known.from_ms, known.until_ms) = (known.from_ms.min(gap.from_ms), known.until_ms.max(gap.until_ms));
+        known.from_ms = known.from_ms.min(gap.from_ms);
+        known.until_ms = known.until_ms.max(gap.until_ms);
         known.records = known.records.max(gap.records);
         if gap.cause == GapCause::Damaged {
             known.cause = gap.cause;

@@ -37,7 +37,9 @@ impl<'a> Cursor<'a> {
         keys: RangeInclusive<u64>,
         candidates: Option<RoaringBitmap>,
     ) -> Self {
-        let (mut blocks, mut start, order) = (VecDeque::new(), 0, query.order);
+        let mut blocks = VecDeque::new();
+        let mut start = 0;
+        let order = query.order;
         for (number, block) in reader.blocks().iter().enumerate() {
             let end = start + block.records;
             let is_wanted = block.first_key <= *keys.end()
@@ -114,9 +116,11 @@ impl<'a> Cursor<'a> {
     }
 
     fn skip(&mut self, number: usize, cause: GapCause) {
-        let (block, segment) = (&self.reader.blocks()[number], self.segment.contents);
+        let block = &self.reader.blocks()[number];
+        let segment = self.segment.contents;
         let gap = self.gap.get_or_insert(Gap { segment, from_ms: u64::MAX, until_ms: 0, records: 0, cause });
-        (gap.from_ms, gap.until_ms) = (gap.from_ms.min(block.oldest_ms), gap.until_ms.max(block.newest_ms));
+        gap.from_ms = gap.from_ms.min(block.oldest_ms);
+        gap.until_ms = gap.until_ms.max(block.newest_ms);
         gap.records += u64::from(block.records);
         if cause == GapCause::Damaged {
             gap.cause = cause;

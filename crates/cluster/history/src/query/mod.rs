@@ -132,10 +132,11 @@ impl History {
 
     /// The AS2 messages of a transfer that have left the state's own tables.
     pub fn as2(&self, state: &State, transfer: &Transfer) -> (Vec<Arc<As2Record>>, Coverage) {
-        let (id, losses) = (transfer.id, state.history.losses(Stream::As2));
+        let id = transfer.id;
+        let losses = state.history.losses(Stream::As2);
         let losses = losses.filter(|lost| (lost.oldest_ms..=lost.newest_ms).contains(&transfer.stored_ms));
-        let (mut messages, mut coverage) =
-            (Vec::new(), Coverage { losses: losses.cloned().collect(), ..Coverage::default() });
+        let mut messages = Vec::new();
+        let mut coverage = Coverage { losses: losses.cloned().collect(), ..Coverage::default() };
         match segment::find(&*self.store, state, Stream::As2, id.0) {
             Ok(records) => messages.extend(
                 records.into_iter().filter_map(|record| if let Record::As2(row) = record { Some(row) } else { None }),
@@ -166,7 +167,8 @@ impl History {
     }
 
     fn look_up(&self, state: &State, stream: Stream, key: u64, take: &mut dyn FnMut(Row<'_>)) -> Coverage {
-        let (mut is_found, mut stored_ms) = (false, 0);
+        let mut is_found = false;
+        let mut stored_ms = 0;
         let mut coverage = self.search(state, stream, &Query::default(), Some(key..=key), &mut |_, row| {
             take(row);
             if let Row::Transfer(row) = row {

@@ -52,7 +52,8 @@ pub(super) fn rows<'a>(state: &'a State, stream: Stream, query: &'a Query, keys:
 }
 
 fn logged_transfers<'a>(state: &'a State, query: &'a Query, keys: RangeInclusive<u64>) -> Rows<'a> {
-    let (ids, order) = (TransferId(*keys.start())..=TransferId(*keys.end()), query.order);
+    let ids = TransferId(*keys.start())..=TransferId(*keys.end());
+    let order = query.order;
     let keyed = |row: &'a Transfer| (row.id.0, Row::Transfer(row));
     let logged = match &query.owner {
         Some(owner) => {
@@ -67,7 +68,8 @@ fn logged_transfers<'a>(state: &'a State, query: &'a Query, keys: RangeInclusive
 
 fn logged_activity<'a>(state: &'a State, query: &'a Query, keys: RangeInclusive<u64>) -> Rows<'a> {
     let earliest = query.since_ms.unwrap_or(0).saturating_sub(CLOCK_TOLERANCE_MS).saturating_mul(1000);
-    let (lowest, highest) = (earliest.clamp(*keys.start(), *keys.end()), *keys.end());
+    let lowest = earliest.clamp(*keys.start(), *keys.end());
+    let highest = *keys.end();
     match &query.owner {
         Some(owner) => {
             let own = state.tracking.actions_of(owner, highest.saturating_add(1));
@@ -107,7 +109,8 @@ fn from_newest<'a>(newest_first: Rows<'a>, lowest: u64, order: Order) -> Rows<'a
 
 /// If both lists have a key, the first list's row wins.
 fn merged<'a>(first: Rows<'a>, second: Rows<'a>, order: Order) -> Rows<'a> {
-    let (mut first, mut second) = (first.peekable(), second.peekable());
+    let mut first = first.peekable();
+    let mut second = second.peekable();
     Box::new(std::iter::from_fn(move || {
         let Some(key) = first.peek().map(|(key, _)| *key) else { return second.next() };
         second.next_if(|(other, _)| *other == key);

@@ -73,9 +73,12 @@ impl<'a> Search<'a> {
     }
 
     pub(super) fn run(mut self, visit: &mut dyn FnMut(u64, Row<'_>) -> ControlFlow<()>) -> Coverage {
-        let (order, started) = (self.query.order, Instant::now());
+        let order = self.query.order;
+        let started = Instant::now();
         let mut recent = recent::rows(self.state, self.stream, self.query, self.keys.clone()).peekable();
-        let (mut bounds, mut previous_rank, mut rows) = (self.first_bounds(), None, 0_u64);
+        let mut bounds = self.first_bounds();
+        let mut previous_rank = None;
+        let mut rows = 0_u64;
         loop {
             let next = bounds.pop();
             while let Some((key, row)) = recent.next_if(|(key, _)| next.is_none_or(|(rank, _)| order.rank(*key) > rank))
@@ -107,7 +110,8 @@ impl<'a> Search<'a> {
 
     /// The rank of each segment's bound, and the segment's position.
     fn first_bounds(&self) -> BinaryHeap<(u64, usize)> {
-        let (order, mut bounds) = (self.query.order, BinaryHeap::new());
+        let order = self.query.order;
+        let mut bounds = BinaryHeap::new();
         for (position, segment) in self.segments.iter().enumerate() {
             if segment.last_touched_ms >= self.expired_before_ms
                 && self.query.overlaps(segment.oldest_ms, segment.newest_ms)
@@ -128,7 +132,8 @@ impl<'a> Search<'a> {
             cursor.read(&*self.history.store, self.state, if self.are_reads_slow { CONCURRENT_READS } else { 1 });
             self.are_reads_slow = started.elapsed() >= SLOW_READ;
         }
-        let (bound, gap) = (cursor.bound(), cursor.gap.clone().filter(|_| record.is_none()));
+        let bound = cursor.bound();
+        let gap = cursor.gap.clone().filter(|_| record.is_none());
         if let Some(gap) = gap {
             self.report(gap);
         }
@@ -140,7 +145,9 @@ impl<'a> Search<'a> {
 
     /// Opens a segment from `key` on, and returns its new bound. The segment itself is read only if the index has candidates.
     fn open(&mut self, position: usize, key: u64) -> Option<u64> {
-        let (segment, order, index) = (self.segments[position], self.query.order, self.history.index.as_deref());
+        let segment = self.segments[position];
+        let order = self.query.order;
+        let index = self.history.index.as_deref();
         // One record that has left the state late is enough to stretch a segment's range over many others.
         if let Some(index) = index.filter(|_| key != order.first_of(segment.first_key, segment.last_key)) {
             let bound = index.bound_from(segment, key, order).filter(|bound| self.keys.contains(bound))?;
@@ -195,7 +202,8 @@ impl<'a> Search<'a> {
     }
 
     fn has_later_version(&mut self, position: usize, id: u64) -> bool {
-        let (history, state) = (self.history, self.state);
+        let history = self.history;
+        let state = self.state;
         if state.transfer(TransferId(id)).is_some() || state.history.unwritten_transfer(TransferId(id)).is_some() {
             return true;
         }
@@ -213,7 +221,8 @@ impl<'a> Search<'a> {
     }
 
     fn ids_of(&mut self, position: usize) -> &mut TransferIds {
-        let (history, segment) = (self.history, self.segments[position]);
+        let history = self.history;
+        let segment = self.segments[position];
         if self.transfer_ids.len() > ID_SETS_MAX {
             self.transfer_ids.clear();
         }

@@ -45,12 +45,15 @@ impl Node {
         let now_ms = simulation.state.clock_ms();
         simulation.state.apply(&Command::History(HistoryCommand::BeginHistory { now_ms })).unwrap();
         for name in [parameter_names::MAX_TRANSFERS, parameter_names::MAX_ACTIVITY] {
-            let (name, value) = (name.to_owned(), Some("2".to_owned()));
+            let name = name.to_owned();
+            let value = Some("2".to_owned());
             let change = ParameterChange { name, node: None, value, expected_version: None };
             simulation.state.apply(&Command::set_parameter(change, "test".to_owned(), now_ms)).unwrap();
         }
         (0..files).for_each(|number| simulation.receive(&[(BANK.file(number), None)]).unwrap());
-        let (store, folder, secrets) = (Arc::default(), tempfile::tempdir().unwrap(), SecretHandle::new(secrets()));
+        let store = Arc::default();
+        let folder = tempfile::tempdir().unwrap();
+        let secrets = SecretHandle::new(secrets());
         let mut node = Self { state: simulation.state, store, folder, secrets, history: History::default() };
         node.restart();
         node
@@ -66,12 +69,15 @@ impl Node {
     fn add(&mut self, stream: Stream, records: &[Record]) -> BlobId {
         let mut writer = SegmentWriter::new(stream);
         records.iter().for_each(|record| writer.push(record));
-        let (written, next) = (writer.finish().unwrap(), self.state.history.written(stream) + 1);
+        let written = writer.finish().unwrap();
+        let next = self.state.history.written(stream) + 1;
         let contents = BlobId(u128::from(next) * 10 + stream as u128);
         self.store.insert(contents, written.bytes);
         let segment = flotilla_model::Segment { contents, first: next, last: next, ..written.segment };
         let new = Some(NewSegment { segment, sha256: Sha256([0; 32]), holders: vec![NodeId(1), NodeId(2)] });
-        let (replaced, step, now_ms) = (Vec::new(), SegmentStep::Whole, self.state.clock_ms());
+        let replaced = Vec::new();
+        let step = SegmentStep::Whole;
+        let now_ms = self.state.clock_ms();
         let change = Box::new(SegmentChange { stream, first: next, last: next, replaced, new, expired_ms: 0, step });
         self.apply(HistoryCommand::RecordSegment { change, now_ms });
         contents
@@ -113,13 +119,16 @@ impl Node {
 
 #[test]
 fn the_index_offers_exactly_the_transfers_that_fit_a_hint() {
-    let (mut node, mut rows) = (Node::new(), transfers(RECEIVED..320));
+    let mut node = Node::new();
+    let mut rows = transfers(RECEIVED..320);
     (rows[7].state, rows[7].failure) = (TransferState::FailedSubtransmission, Some("Disk full".to_owned()));
     for part in rows.chunks(160) {
         node.add_transfers(part);
     }
     node.index();
-    let (one, account, digits) = (&rows[200], rows[200].account.to_string(), rows[200].sha256.to_string());
+    let one = &rows[200];
+    let account = rows[200].account.to_string();
+    let digits = rows[200].sha256.to_string();
     let check = |hint: Hint, fits: &dyn Fn(&Transfer) -> bool| {
         let expected: Vec<_> = rows.iter().rev().filter(|row| fits(row)).cloned().collect();
         let query = Query { hint, ..Query::default() };
@@ -141,7 +150,8 @@ fn the_index_offers_exactly_the_transfers_that_fit_a_hint() {
     check(Hint::Standing(TransferState::Processed), &|row| row.failure.is_none());
     check(Hint::OneOf(Vec::new()), &|_| false);
 
-    let (since_ms, until_ms) = (Some(rows[100].stored_ms), Some(one.stored_ms));
+    let since_ms = Some(rows[100].stored_ms);
+    let until_ms = Some(one.stored_ms);
     let query = Query { since_ms, until_ms, owner: Some(one.account.clone()), ..Query::default() };
     let expected: Vec<_> = rows[100..200].iter().rev().filter(|row| row.account == one.account).cloned().collect();
     assert_eq!(node.offered(&query).0, expected);
@@ -156,13 +166,15 @@ fn downloads_are_found_by_their_file_and_by_their_number() {
     };
     node.add(Stream::Activity, &(100..200).flat_map(numbered).collect::<Vec<_>>());
     node.index();
-    let (file, number) = (BANK.file(150), BANK.arrival_ms(150) * 1000 + 1);
+    let file = BANK.file(150);
+    let number = BANK.arrival_ms(150) * 1000 + 1;
     let [_, download] = file.activity();
     let by_name = Hint::All(vec![Hint::Kind(ActivityKind::Download), Hint::Name(file.reference())]);
     for hint in
         [Hint::Source(file.transfer_id()), Hint::Blob(file.blob), Hint::Sha256(file.sha256.to_string()), by_name]
     {
-        let (query, mut found) = (Query { hint, since_ms: Some(BANK.arrival_ms(99)), ..Query::default() }, Vec::new());
+        let query = Query { hint, since_ms: Some(BANK.arrival_ms(99)), ..Query::default() };
+        let mut found = Vec::new();
         node.history.activity(&node.state, &query, |number, row| {
             found.push((number, row.clone()));
             ControlFlow::Continue(())
@@ -175,7 +187,8 @@ fn downloads_are_found_by_their_file_and_by_their_number() {
 
 #[test]
 fn each_transfer_is_offered_once_in_its_newest_version_however_often_the_search_is_continued() {
-    let (mut node, newest) = (Node::new(), transfers(0..24));
+    let mut node = Node::new();
+    let newest = transfers(0..24);
     let failed = |row: &Transfer| Transfer { state: TransferState::Failed, ..row.clone() };
     let every = |step: usize| newest.iter().step_by(step).cloned().collect::<Vec<_>>();
     // The first segment has an old version of each row. The state, the unwritten records and two overlapping segments have the new ones.
@@ -190,7 +203,8 @@ fn each_transfer_is_offered_once_in_its_newest_version_however_often_the_search_
         for (order, hint) in
             ORDERS.into_iter().flat_map(|order| [(order, Hint::Any), (order, Hint::Name(".".to_owned()))])
         {
-            let (mut query, mut found) = (Query { order, hint, ..Query::default() }, Vec::new());
+            let mut query = Query { order, hint, ..Query::default() };
+            let mut found = Vec::new();
             loop {
                 let coverage = node.history.transfers(&node.state, &query, |row| {
                     found.push((row.id.0, row.state));
@@ -262,8 +276,10 @@ fn the_index_is_encrypted_and_survives_rotations_of_the_secret() {
 
 #[test]
 fn erased_records_are_hidden_and_an_index_file_ends_with_its_segment() {
-    let (mut node, rows) = (Node::new(), transfers(100..150));
-    let (segment, other) = (node.add_transfers(&rows[..25]), node.add_transfers(&rows[25..]));
+    let mut node = Node::new();
+    let rows = transfers(100..150);
+    let segment = node.add_transfers(&rows[..25]);
+    let other = node.add_transfers(&rows[25..]);
     node.index();
     let account = rows[0].account.clone();
     node.state.apply(&Command::Tick { now_ms: BANK.end_ms }).unwrap();
@@ -314,7 +330,8 @@ fn the_status_says_why_a_segment_is_not_indexed() {
 
 #[test]
 fn more_segments_overlap_than_a_search_keeps_open() {
-    let (mut node, segments) = (Node::receiving(140), 270);
+    let mut node = Node::receiving(140);
+    let segments = 270;
     let [row, _] = BANK.file(500).activity().map(Arc::new);
     for first in 0..segments {
         let records =
@@ -335,7 +352,8 @@ fn more_segments_overlap_than_a_search_keeps_open() {
 
 #[test]
 fn a_transfer_comes_with_the_losses_that_may_have_had_a_later_version() {
-    let (mut node, rows) = (Node::new(), transfers(100..200));
+    let mut node = Node::new();
+    let rows = transfers(100..200);
     node.add_transfers(&rows);
     let contents = node.add_transfers(&rows[..1]);
     node.apply(HistoryCommand::DiscardSegment { contents });

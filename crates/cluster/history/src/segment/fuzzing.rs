@@ -14,7 +14,8 @@ pub fn read(stream: Stream, records: u8, mut bytes: Vec<u8>) -> Result<Vec<Recor
     }
     let Written { segment, .. } = SegmentWriter::new(stream).finish()?;
     let segment = Segment { contents: BlobId(1), length: bytes.len() as u64, records: records.into(), ..segment };
-    let (store, state) = (MemoryStore::default(), State::default());
+    let store = MemoryStore::default();
+    let state = State::default();
     store.insert(segment.contents, bytes);
     SegmentReader::open(&store, &state, &segment)?.into_records(&store, &state).collect()
 }
@@ -22,7 +23,9 @@ pub fn read(stream: Stream, records: u8, mut bytes: Vec<u8>) -> Result<Vec<Recor
 /// For tests: a segment whose one block has these bytes before compression.
 pub fn with_block(stream: Stream, records: u8, clear: &[u8]) -> Result<Vec<u8>, SegmentError> {
     let mut bytes = zstd::bulk::compress(clear, 1).map_err(SegmentError::Unreachable)?;
-    let (length, clear_length, checksum) = (bytes.len() as u32, clear.len() as u32, crc32fast::hash(&bytes));
+    let length = bytes.len() as u32;
+    let clear_length = clear.len() as u32;
+    let checksum = crc32fast::hash(&bytes);
     let any = Block { records: records.into(), last_key: u64::MAX, newest_ms: u64::MAX, ..Block::default() };
     append_table(&mut bytes, &[Block { length, clear_length, checksum, ..any }], stream)?;
     Ok(bytes)

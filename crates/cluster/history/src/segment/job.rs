@@ -47,7 +47,8 @@ struct Output<'a> {
 
 impl<'a> Output<'a> {
     fn new(state: &'a State, stream: Stream) -> Self {
-        let (writer, expired_before_ms) = (SegmentWriter::new(stream), history::expired_before_ms(state, stream));
+        let writer = SegmentWriter::new(stream);
+        let expired_before_ms = history::expired_before_ms(state, stream);
         Self { state, stream, writer, expired_before_ms, expired_ms: 0 }
     }
 
@@ -69,7 +70,8 @@ impl<'a> Output<'a> {
 
     fn finish(self, first: u64, last: u64, replaced: &[Segment]) -> Result<Draft, SegmentError> {
         let Self { state, stream, writer, expired_ms, .. } = self;
-        let (Written { bytes, segment }, erasure) = (writer.finish()?, state.history.last_erasure());
+        let Written { bytes, segment } = writer.finish()?;
+        let erasure = state.history.last_erasure();
         let replaced = replaced.iter().map(|row| row.contents).collect();
         let change = SegmentChange { stream, first, last, replaced, new: None, expired_ms, step: SegmentStep::Whole };
         let segment = (segment.records > 0).then_some(Segment { first, last, erasure, ..segment });
@@ -144,7 +146,8 @@ fn merge(
     segments: &[Segment],
     output: &mut Output<'_>,
 ) -> Result<(), (usize, SegmentError)> {
-    let (mut inputs, mut heads) = (Vec::new(), BTreeMap::new());
+    let mut inputs = Vec::new();
+    let mut heads = BTreeMap::new();
     for (at, segment) in segments.iter().enumerate() {
         let mut records =
             SegmentReader::open(store, state, segment).map_err(|error| (at, error))?.into_records(store, state);

@@ -57,7 +57,8 @@ pub fn amendment_command(store: &dyn SegmentStore, state: &State, after: &mut Tr
     // The row of a waiting file is sought too, because the file may be deleted before the command is applied.
     let is_outside = |id: &&TransferId| !state.transfers.contains(id) && history.unwritten_transfer(**id).is_none();
     let mut sought: BTreeSet<u64> = ids.iter().filter(is_outside).map(|id| id.0).collect();
-    let (mut found, mut passed) = (BTreeMap::new(), BTreeSet::new());
+    let mut found = BTreeMap::new();
+    let mut passed = BTreeSet::new();
     for segment in history.segments(Stream::Transfers).rev() {
         if sought.is_empty() {
             break;
@@ -69,7 +70,8 @@ pub fn amendment_command(store: &dyn SegmentStore, state: &State, after: &mut Tr
         }
         sought.retain(|key| !found.contains_key(key) && !passed.contains(key));
     }
-    let (mut rows, mut bytes) = (Vec::new(), 0);
+    let mut rows = Vec::new();
+    let mut bytes = 0;
     for id in ids {
         *after = id;
         let row = if let Some(Record::Transfer(row)) = found.get(&id.0) { Some(Arc::clone(row)) } else { None };

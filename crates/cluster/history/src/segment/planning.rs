@@ -48,7 +48,8 @@ impl Upkeep {
     }
 
     pub fn next_job(&mut self, state: &State) -> Option<Job> {
-        let (history, stream) = (&state.history, self.stream);
+        let history = &state.history;
+        let stream = self.stream;
         let mut newest: Vec<_> = history.segments(stream).rev().take(2 * MERGED_MAX).collect();
         newest.reverse();
         // Merges come first. They are few, and small segments would pile up during a long erasure.
@@ -71,7 +72,10 @@ impl Upkeep {
 /// The newest run of neighbours that is worth merging. Its largest segment must at least double, so a record is rewritten only a few times.
 fn merge(segments: &[&Segment]) -> Option<Job> {
     (MERGED_MIN..=segments.len()).rev().find_map(|end| {
-        let (mut records, mut bytes, mut largest, mut longest) = (0, 0, 0, None);
+        let mut records = 0;
+        let mut bytes = 0;
+        let mut largest = 0;
+        let mut longest = None;
         for (before, row) in segments[..end].iter().rev().take(MERGED_MAX).enumerate() {
             (records, bytes, largest) = (records + row.records, bytes + row.length, row.records.max(largest));
             let records_max = if row.stream == Stream::Feed { MERGED_ENTRIES_MAX } else { MERGED_RECORDS_MAX };

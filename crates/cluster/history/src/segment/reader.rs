@@ -54,7 +54,10 @@ impl SegmentReader {
         let Ok((blocks, [])) = postcard::take_from_bytes::<Vec<Block>>(&table) else {
             return Err(Damaged("its table cannot be decoded"));
         };
-        let (mut offsets, mut end, mut records, mut last_key) = (vec![0], 0, 0, 0);
+        let mut offsets = vec![0];
+        let mut end = 0;
+        let mut records = 0;
+        let mut last_key = 0;
         for block in &blocks {
             let is_bounded = (1..=BLOCK_RECORDS_MAX).contains(&block.records)
                 && block.length > 0
@@ -103,10 +106,12 @@ impl SegmentReader {
         store: &'a dyn SegmentStore,
         state: &'a State,
     ) -> impl Iterator<Item = Result<Record, SegmentError>> + 'a {
-        let (mut buffer, mut buffered) = (Vec::new(), 0..0);
+        let mut buffer = Vec::new();
+        let mut buffered = 0..0;
         let indexes = 0..self.blocks.len();
         let mut read = move |index: usize| -> Result<Vec<Record>, SegmentError> {
-            let (start, end) = (self.offsets[index], self.offsets[index + 1]);
+            let start = self.offsets[index];
+            let end = self.offsets[index + 1];
             if end > buffered.end {
                 let range = start..end.max(self.offsets[self.blocks.len()].min(start + READ_AHEAD_BYTES));
                 buffer = read_exactly(store, state, self.contents, range.clone())?;
@@ -130,7 +135,8 @@ impl SegmentReader {
         }
         let clear = zstd::bulk::decompress(frame, block.clear_length as usize);
         let clear = clear.map_err(|_| Damaged("a block cannot be decompressed"))?;
-        let (mut rest, mut records) = (clear.as_slice(), Vec::<Record>::with_capacity(block.records as usize));
+        let mut rest = clear.as_slice();
+        let mut records = Vec::<Record>::with_capacity(block.records as usize);
         for _ in 0..block.records {
             let (record, after) = postcard::take_from_bytes(rest).map_err(|_| Damaged("a record cannot be decoded"))?;
             records.push(record);

@@ -29,8 +29,11 @@ fn records_of(store: &MemoryStore, segment: &Segment) -> Result<Vec<Record>, Seg
 
 /// One record of each stream.
 fn samples() -> [Record; 4] {
-    let (account, at_ms) = (AccountName::parse("ann").unwrap(), 1_000_000);
-    let (node, worker, result) = (NodeId(2), WorkerId(3), StepResult::Failed { message: "refused".to_owned() });
+    let account = AccountName::parse("ann").unwrap();
+    let at_ms = 1_000_000;
+    let node = NodeId(2);
+    let worker = WorkerId(3);
+    let result = StepResult::Failed { message: "refused".to_owned() };
     let report = StepReport {
         step: 1,
         kind: "send".to_owned(),
@@ -79,7 +82,8 @@ fn samples() -> [Record; 4] {
         client: None,
         file: None,
     };
-    let (partner, message_id) = (IntegrationName::parse("acme").unwrap(), "1@acme".to_owned());
+    let partner = IntegrationName::parse("acme").unwrap();
+    let message_id = "1@acme".to_owned();
     let detail = As2Detail::Arrival(As2Arrival { partner, message_id, protection: "signed".to_owned(), receipt: None });
     let fact = FeedFact::Transfer { change: TransferChange::Failed, row: Arc::clone(&transfer) };
     [
@@ -92,7 +96,8 @@ fn samples() -> [Record; 4] {
 
 #[test]
 fn version_1_stays_readable() {
-    let (store, mut lines) = (MemoryStore::default(), GOLDEN.lines());
+    let store = MemoryStore::default();
+    let mut lines = GOLDEN.lines();
     for record in samples() {
         let (segment, _) = stored(&store, std::slice::from_ref(&record));
         let line = lines.next().unwrap();
@@ -126,7 +131,8 @@ fn every_changed_or_missing_byte_is_noticed() {
 
 #[test]
 fn a_transfer_with_one_step_takes_less_than_150_bytes() {
-    let (bank, store) = (Bank::of_files(Bank::FILES, END_MS), MemoryStore::default());
+    let bank = Bank::of_files(Bank::FILES, END_MS);
+    let store = MemoryStore::default();
     let records: Vec<_> = (0..1024).map(|number| Record::Transfer(Arc::new(bank.file(number).transfer()))).collect();
     let (segment, _) = stored(&store, &records);
     println!("{} bytes for each transfer", segment.length / segment.records);
@@ -194,7 +200,8 @@ impl Scene {
     fn work(&mut self) {
         loop {
             if let Some(job) = next_job(self.state(), true) {
-                let (first, rival) = (self.command_for(&job), self.command_for(&job));
+                let first = self.command_for(&job);
+                let rival = self.command_for(&job);
                 self.apply(first.clone());
                 let digest = self.state().digest();
                 for command in [first, rival] {
@@ -246,8 +253,11 @@ fn every_record_is_kept_once_in_few_segments() {
 #[test]
 fn a_rename_gives_an_old_transfer_a_new_version() {
     let mut scene = Scene::new();
-    let (file, to) = (scene.bank.file(3), FilePath::parse("renamed.xml").unwrap());
-    let (account, from, now_ms) = (file.account.clone(), file.path.clone(), scene.state().clock_ms());
+    let file = scene.bank.file(3);
+    let to = FilePath::parse("renamed.xml").unwrap();
+    let account = file.account.clone();
+    let from = file.path.clone();
+    let now_ms = scene.state().clock_ms();
     scene.apply(Command::Files(MoveEntry(MoveEntry {
         account,
         from,

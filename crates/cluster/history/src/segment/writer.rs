@@ -57,22 +57,31 @@ impl SegmentWriter {
     }
 
     fn add(&mut self, record: &Record) -> Result<(), SegmentError> {
-        let (key, at_ms, touched_ms, all) = (record.key(), record.at_ms(), record.touched_ms(), &mut self.segment);
+        let key = record.key();
+        let at_ms = record.at_ms();
+        let touched_ms = record.touched_ms();
+        let all = &mut self.segment;
         if record.stream() != all.stream || key < all.last_key {
             return Err(SegmentError::Damaged("its records are out of order"));
         }
         self.clear =
             postcard::to_extend(record, std::mem::take(&mut self.clear)).map_err(|_| SegmentError::TooLarge)?;
-        (all.records, all.first_key, all.last_key) = (all.records + 1, all.first_key.min(key), key);
-        (all.oldest_ms, all.newest_ms) = (all.oldest_ms.min(at_ms), all.newest_ms.max(at_ms));
+        all.records += 1;
+        all.first_key = all.first_key.min(key);
+        all.last_key = key;
+        all.oldest_ms = all.oldest_ms.min(at_ms);
+        all.newest_ms = all.newest_ms.max(at_ms);
         all.first_touched_ms = all.first_touched_ms.min(touched_ms);
         all.last_touched_ms = all.last_touched_ms.max(touched_ms);
         let block = &mut self.block;
         if block.records == 0 {
-            (block.first_key, block.oldest_ms) = (key, at_ms);
+            block.first_key = key;
+            block.oldest_ms = at_ms;
         }
-        (block.records, block.last_key) = (block.records + 1, key);
-        (block.oldest_ms, block.newest_ms) = (block.oldest_ms.min(at_ms), block.newest_ms.max(at_ms));
+        block.records += 1;
+        block.last_key = key;
+        block.oldest_ms = block.oldest_ms.min(at_ms);
+        block.newest_ms = block.newest_ms.max(at_ms);
         if block.records == BLOCK_RECORDS_MAX || self.clear.len() >= BLOCK_BYTES { self.end_block() } else { Ok(()) }
     }
 
@@ -85,7 +94,9 @@ impl SegmentWriter {
         if frame.len().max(self.clear.len()) > BLOCK_BYTES_MAX {
             return Err(SegmentError::TooLarge);
         }
-        let (length, clear_length, checksum) = (frame.len() as u32, self.clear.len() as u32, crc32fast::hash(&frame));
+        let length = frame.len() as u32;
+        let clear_length = self.clear.len() as u32;
+        let checksum = crc32fast::hash(&frame);
         self.blocks.push(Block { length, clear_length, checksum, ..std::mem::take(&mut self.block) });
         self.bytes.extend_from_slice(&frame);
         self.clear.clear();

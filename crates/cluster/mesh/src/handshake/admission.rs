@@ -166,7 +166,8 @@ impl Admission {
         if let Some(oldest) = oldest
             && is_before(&hello.software_version, oldest)
         {
-            let (claimed, version) = (hello.node_id, hello.software_version);
+            let claimed = hello.node_id;
+            let version = hello.software_version;
             return Err(HandshakeError::OldRelease { claimed, version, oldest });
         }
         let Hello { node_id, role, class, software_version, previous_cut, .. } = hello;

@@ -35,7 +35,8 @@ pub async fn repeat_plain_message(mut stream: impl AsyncRead + Unpin, is_request
 /// Reads frames up to the first error. Returns the re-encoded frames and the refusal texts. For tests.
 pub async fn repeat_frames(stream: impl AsyncRead + Unpin, body_max_bytes: usize) -> (Vec<Vec<u8>>, Vec<String>) {
     let mut reader = FrameReader::new(stream, body_max_bytes, Arc::default());
-    let (mut frames, mut refusals) = (Vec::new(), Vec::new());
+    let mut frames = Vec::new();
+    let mut refusals = Vec::new();
     while let Ok(frame) = reader.next().await {
         let mut head = BytesMut::new();
         frame.put_head(&mut head);

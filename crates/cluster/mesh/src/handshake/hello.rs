@@ -53,7 +53,8 @@ impl Hello {
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, HandshakeError> {
         let (minimum, rest) = bytes.split_first_chunk::<2>().ok_or(HandshakeError::Malformed)?;
         let (maximum, rest) = rest.split_first_chunk::<2>().ok_or(HandshakeError::Malformed)?;
-        let (minimum, maximum) = (u16::from_be_bytes(*minimum), u16::from_be_bytes(*maximum));
+        let minimum = u16::from_be_bytes(*minimum);
+        let maximum = u16::from_be_bytes(*maximum);
         if minimum > VERSION_MAX || maximum < VERSION_MIN {
             return Err(HandshakeError::Version { minimum, maximum, ours: VERSION_MAX });
         }

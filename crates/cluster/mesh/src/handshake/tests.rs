@@ -51,9 +51,11 @@ async fn tls(dialler: &Admission, stream: DuplexStream) -> TlsStream<BoxedStream
 #[tokio::test]
 async fn members_admit_and_identify_each_other() {
     let cluster = Cluster::new();
-    let (first, second) = (cluster.member(1), cluster.member(2));
+    let first = cluster.member(1);
+    let second = cluster.member(2);
     let (dialled, accepted) = meet(&first, &second, 2).await;
-    let (dialled, accepted) = (dialled.unwrap().peer, accepted.unwrap().peer);
+    let dialled = dialled.unwrap().peer;
+    let accepted = accepted.unwrap().peer;
     assert_eq!((dialled.node_id, accepted.node_id), (NodeId(2), NodeId(1)));
     assert_eq!((dialled.class, accepted.class), (CLASS, CLASS));
     assert_eq!(dialled.software_version, "1.2.3");
@@ -62,12 +64,14 @@ async fn members_admit_and_identify_each_other() {
 #[tokio::test]
 async fn an_earlier_release_is_refused_once_the_cluster_uses_newer_formats() {
     let cluster = Cluster::new();
-    let (mut old, new) = (cluster.member(1), cluster.member(2));
+    let mut old = cluster.member(1);
+    let new = cluster.member(2);
     old.identity.software_version = "0.1.0".to_owned();
     assert!(meet(&old, &new, 2).await.1.is_ok(), "an upgrade goes on");
     new.oldest.send_replace(Release::parse("0.2"));
     let (told, refused) = meet(&old, &new, 2).await;
-    let (told, refused) = (refusal(told), refusal(refused));
+    let told = refusal(told);
+    let refused = refusal(refused);
     assert!(refused.to_string().contains("runs 0.1.0, but the cluster needs 0.2 or later"), "{refused}");
     assert!(matches!(told, HandshakeError::RefusedByPeer(RefusalCode::Version)), "{told}");
     let (refused, told) = meet(&new, &old, 1).await;
@@ -120,7 +124,8 @@ async fn a_foreign_authority_is_refused_by_both_sides() {
     let stranger = admission_with(1, credentials, &cluster.secret, "c1");
     let member = cluster.member(2);
     let (told, refused) = meet(&stranger, &member, 2).await;
-    let (told, refused) = (refusal(told), refusal(refused));
+    let told = refusal(told);
+    let refused = refusal(refused);
     assert!(matches!(refused, HandshakeError::Certificate(PeerCertificateError::Refused(_))), "{refused}");
     assert!(matches!(told, HandshakeError::OurCertificate(rustls::AlertDescription::UnknownCA)), "{told}");
     let (refused, _) = meet(&member, &stranger, 1).await;
@@ -146,7 +151,8 @@ async fn an_expired_certificate_is_refused() {
     let credentials = Credentials::new_at(parts(local.unwrap(), &[&cluster.authority]), while_valid).unwrap();
     let late = admission_with(1, credentials, &cluster.secret, "c1");
     let (told, refused) = meet(&late, &cluster.member(2), 2).await;
-    let (told, refused) = (refusal(told), refusal(refused));
+    let told = refusal(told);
+    let refused = refusal(refused);
     assert!(matches!(told, HandshakeError::OurCertificate(rustls::AlertDescription::CertificateExpired)), "{told}");
     assert!(matches!(refused, HandshakeError::Certificate(PeerCertificateError::Refused(_))), "{refused}");
     assert!(refused.to_string().contains("expired"), "{refused}");
@@ -155,14 +161,16 @@ async fn an_expired_certificate_is_refused() {
 #[tokio::test]
 async fn a_revoked_certificate_is_refused_at_the_next_handshake() {
     let cluster = Cluster::new();
-    let (first, second) = (cluster.member(1), cluster.member(2));
+    let first = cluster.member(1);
+    let second = cluster.member(2);
     let admitted = meet(&first, &second, 2).await.1.unwrap();
     let current = second.credentials.current();
     let mut next = current.parts().clone();
     next.revoked = RevokedSerials::from_iter([first.credentials.current().info().serial.clone()]);
     second.credentials.publish(Credentials::new(next).unwrap());
     let (told, refused) = meet(&first, &second, 2).await;
-    let (told, refused) = (refusal(told), refusal(refused));
+    let told = refusal(told);
+    let refused = refusal(refused);
     assert!(matches!(refused, HandshakeError::Certificate(PeerCertificateError::Revoked { .. })), "{refused}");
     assert!(matches!(told, HandshakeError::OurCertificate(rustls::AlertDescription::CertificateRevoked)), "{told}");
     // The previously admitted connection is also detected as no longer trusted.
@@ -175,8 +183,10 @@ async fn a_peer_with_a_valid_certificate_but_the_wrong_secret_is_refused() {
     let wrong = ClusterSecret::generate().unwrap();
     let impostor = member(1, &cluster.authority, &wrong);
     let (told, refused) = meet(&impostor, &cluster.member(2), 2).await;
-    let (told, refused) = (refusal(told), refusal(refused));
-    let (theirs, ours) = (wrong.fingerprint(), cluster.secret.fingerprint());
+    let told = refusal(told);
+    let refused = refusal(refused);
+    let theirs = wrong.fingerprint();
+    let ours = cluster.secret.fingerprint();
     let HandshakeError::WrongSecret { claimed: NodeId(1), theirs: named, ours: own } = &refused else {
         panic!("{refused}");
     };
@@ -189,7 +199,8 @@ async fn a_peer_with_a_valid_certificate_but_the_wrong_secret_is_refused() {
 #[tokio::test]
 async fn a_dialler_refuses_an_acceptor_that_does_not_know_the_secret() {
     let cluster = Cluster::new();
-    let (dialler, certificate_thief) = (cluster.member(1), cluster.member(2));
+    let dialler = cluster.member(1);
+    let certificate_thief = cluster.member(2);
     let (near, far) = streams();
     let thief = async {
         let mut stream = TlsStream::Server(certificate_thief.accept_tls_for_test(far).await);
@@ -212,7 +223,8 @@ async fn a_dialler_refuses_an_acceptor_that_does_not_know_the_secret() {
 #[tokio::test]
 async fn a_recorded_proof_cannot_be_replayed_on_another_connection() {
     let cluster = Cluster::new();
-    let (dialler, acceptor) = (cluster.member(1), cluster.member(2));
+    let dialler = cluster.member(1);
+    let acceptor = cluster.member(2);
     let mut recorded = None;
     let outcome = accept_while(&acceptor, async |near| {
         let mut stream = tls(&dialler, near).await;
@@ -242,7 +254,8 @@ async fn a_certificate_issued_for_another_node_is_refused() {
     let credentials = Credentials::new(parts(certificate(&cluster.authority, Some(3)), &[&cluster.authority]));
     let liar = admission_with(1, credentials.unwrap(), &cluster.secret, "c1");
     let (told, refused) = meet(&liar, &cluster.member(2), 2).await;
-    let (told, refused) = (refusal(told), refusal(refused));
+    let told = refusal(told);
+    let refused = refusal(refused);
     let expected =
         matches!(refused, HandshakeError::CertificateOfAnotherNode { certificate: NodeId(3), claimed: NodeId(1) });
     assert!(expected, "{refused}");
@@ -253,7 +266,8 @@ async fn a_certificate_issued_for_another_node_is_refused() {
 async fn a_dialler_refuses_the_wrong_node() {
     let cluster = Cluster::new();
     let (told, refused) = meet(&cluster.member(1), &cluster.member(2), 3).await;
-    let (told, refused) = (refusal(told), refusal(refused));
+    let told = refusal(told);
+    let refused = refusal(refused);
     assert!(matches!(refused, HandshakeError::MeantForAnotherNode { meant: NodeId(3), .. }), "{refused}");
     assert!(matches!(told, HandshakeError::RefusedByPeer(RefusalCode::NodeId)), "{told}");
 }
@@ -289,7 +303,8 @@ async fn non_tls_data_is_refused() {
 #[tokio::test]
 async fn a_malformed_hello_is_refused() {
     let cluster = Cluster::new();
-    let (dialler, acceptor) = (cluster.member(1), cluster.member(2));
+    let dialler = cluster.member(1);
+    let acceptor = cluster.member(2);
     for (bytes, expected) in [
         (&b"GET / HTTP/1.1\r\n"[..], "NotMesh"),
         (&b"FLTM\x01\xff\xff\xff\xff"[..], "TooLong"),
@@ -313,7 +328,8 @@ async fn a_malformed_hello_is_refused() {
 #[tokio::test(start_paused = true)]
 async fn a_timeout_names_the_handshake_step_in_which_the_peer_stalled() {
     let cluster = Cluster::new();
-    let (dialler, acceptor) = (cluster.member(1), cluster.member(2));
+    let dialler = cluster.member(1);
+    let acceptor = cluster.member(2);
     let (near, far) = tokio::io::duplex(1024);
     let refused = refusal(acceptor.accept(Box::new(far), |_| Ok(())).await);
     assert!(matches!(refused, HandshakeError::Deadline { step: HandshakeStep::Tls }), "{refused}");
@@ -349,7 +365,8 @@ async fn a_lost_connection_is_reported_as_such() {
 #[tokio::test]
 async fn a_busy_acceptor_refuses_an_authenticated_peer() {
     let cluster = Cluster::new();
-    let (dialler, acceptor) = (cluster.member(1), cluster.member(2));
+    let dialler = cluster.member(1);
+    let acceptor = cluster.member(2);
     let (near, far) = streams();
     let full = acceptor.accept(far, |peer| Err(HandshakeError::Busy { claimed: peer.node_id }));
     let (told, refused) = tokio::join!(dialler.dial(near, NodeId(2), CLASS), full);
@@ -360,7 +377,8 @@ async fn a_busy_acceptor_refuses_an_authenticated_peer() {
 #[tokio::test]
 async fn the_next_hello_reports_why_a_stuck_connection_was_cut() {
     let cluster = Cluster::new();
-    let (first, second) = (cluster.member(1), cluster.member(2));
+    let first = cluster.member(1);
+    let second = cluster.member(2);
     second.remember_cut(NodeId(1), CLASS, crate::CutReason::SlowPeer);
     let (dialled, _) = meet(&first, &second, 2).await;
     assert_eq!(dialled.unwrap().previous_cut, Some(crate::CutReason::SlowPeer));

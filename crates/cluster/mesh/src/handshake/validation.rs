@@ -31,7 +31,8 @@ pub(crate) fn judge(
     let claimed = hello.node_id;
     // Check the proof first, so that a peer without the secret learns nothing about the other checks.
     if !hello::verify(secrets, evidence.binding, evidence.direction, hello) {
-        let (theirs, ours) = (hello.secret_fingerprint.clone(), secrets.current().fingerprint());
+        let theirs = hello.secret_fingerprint.clone();
+        let ours = secrets.current().fingerprint();
         return Err(HandshakeError::WrongSecret { claimed, theirs, ours });
     }
     if hello.cluster_id != ours.cluster_id {

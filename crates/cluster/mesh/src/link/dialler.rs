@@ -210,7 +210,8 @@ impl Link {
     ) -> ActiveConnection<'a> {
         let client = RequestClient::new(admission.limits.class(self.class));
         let stop = stop.child_token();
-        let (runs, stops) = (client.clone(), stop.clone());
+        let runs = client.clone();
+        let stops = stop.clone();
         let end = Box::pin(async move { runs.run(admitted, admission, &self.stats, &stops).await });
         ActiveConnection { client, stop, end }
     }

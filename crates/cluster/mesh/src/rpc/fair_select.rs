@@ -56,7 +56,8 @@ impl TaskWaker {
 
 /// Returns the output of whichever future finishes first. The polling order alternates with every poll.
 pub(super) async fn first_of<T>(one: impl Future<Output = T>, other: impl Future<Output = T>) -> T {
-    let (mut one, mut other) = (pin!(one), pin!(other));
+    let mut one = pin!(one);
+    let mut other = pin!(other);
     let mut turn = false;
     let bell = Arc::new(TaskWaker::default());
     let waker = Waker::from(Arc::clone(&bell));
@@ -107,7 +108,8 @@ mod tests {
 
     #[test]
     fn one_future_waking_the_other_does_not_reschedule_the_task() {
-        let (bell, rung) = (RefCell::new(None::<Waker>), Cell::new(false));
+        let bell = RefCell::new(None::<Waker>);
+        let rung = Cell::new(false);
         // This future waits for the other one, which is polled both before and after the wait starts.
         let waiting = poll_fn(|context| {
             *bell.borrow_mut() = Some(context.waker().clone());
@@ -131,7 +133,8 @@ mod tests {
             *bell.borrow_mut() = Some(context.waker().clone());
             Poll::<()>::Pending
         });
-        let (task, mut both) = (Arc::default(), pin!(first_of(waiting, std::future::pending())));
+        let task = Arc::default();
+        let mut both = pin!(first_of(waiting, std::future::pending()));
         assert_eq!(polled(both.as_mut(), &task), (Poll::Pending, 0));
         bell.borrow_mut().take().unwrap().wake();
         assert_eq!(task.0.load(Ordering::Relaxed), 1);

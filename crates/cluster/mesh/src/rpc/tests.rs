@@ -308,7 +308,8 @@ async fn either_side_disconnects_a_silent_peer() {
 async fn pinging_an_active_peer_less_often_does_not_delay_silence_detection() {
     let limits = Limits::default();
     let (_client, task, mut raw) = asking(limits).await;
-    let (interval, timeout) = (limits.control.ping_interval, limits.control.silence_timeout);
+    let interval = limits.control.ping_interval;
+    let timeout = limits.control.silence_timeout;
     let heard_for = interval * 60;
     let mut pings = 0;
     // Sends a frame in every interval, whether or not it was pinged.

@@ -125,7 +125,8 @@ impl Cluster {
 
     /// Node 1 and node 2, with node 1 connected to node 2 on all links.
     pub(crate) async fn pair(&self) -> (Node, Node) {
-        let (first, second) = (self.node(1).await, self.node(2).await);
+        let first = self.node(1).await;
+        let second = self.node(2).await;
         first.dials(&[(2, &second)]).await;
         (first, second)
     }

@@ -100,8 +100,10 @@ async fn a_silent_peer_is_only_suspected_and_can_recover() {
 #[tokio::test]
 async fn links_do_not_run_on_the_thread_that_sets_the_peers() {
     let cluster = Cluster::over_tcp();
-    let (first, second) = (cluster.node(1).await, cluster.node(2).await);
-    let (mesh, address) = (first.mesh.clone(), second.mesh.local_address().to_owned());
+    let first = cluster.node(1).await;
+    let second = cluster.node(2).await;
+    let mesh = first.mesh.clone();
+    let address = second.mesh.local_address().to_owned();
     let actor = tokio::task::spawn_blocking(move || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async { mesh.set_peers(BTreeMap::from([(PEER, address)])) });
@@ -171,7 +173,8 @@ async fn no_request_fails_while_credentials_and_secrets_change() {
     let (first, second) = cluster.pair().await;
     let stop = Arc::new(AtomicBool::new(false));
     let calls = {
-        let (mesh, stop) = (first.mesh.clone(), stop.clone());
+        let mesh = first.mesh.clone();
+        let stop = stop.clone();
         tokio::spawn(async move {
             let mut answered = 0u64;
             while !stop.load(Ordering::SeqCst) {
@@ -265,7 +268,8 @@ async fn a_peer_that_renews_before_its_old_certificate_is_revoked_stays_connecte
 #[tokio::test]
 async fn connections_are_replaced_before_the_peer_certificate_expires() {
     let cluster = Cluster::over_tcp();
-    let (first, second) = (cluster.node(1).await, cluster.node(2).await);
+    let first = cluster.node(1).await;
+    let second = cluster.node(2).await;
     second.credentials.publish(cluster.credentials_for(2, Duration::from_secs(6)));
     first.dials(&[(2, &second)]).await;
     second.credentials.publish(cluster.credentials(2));

@@ -44,7 +44,9 @@ impl Cluster {
     }
 
     fn add_member(&mut self, node: u8) -> Result<(), Failure> {
-        let (name, now_ms, secret_hash) = (format!("n{node}"), NOW_MS, Sha256([node; 32]));
+        let name = format!("n{node}");
+        let now_ms = NOW_MS;
+        let secret_hash = Sha256([node; 32]);
         self.apply(&Command::Members(CreateJoinToken {
             secret_hash,
             expires_ms: 9,
@@ -63,7 +65,9 @@ impl Cluster {
             zone: None,
             now_ms,
         })))?;
-        let (node, session, version) = (NodeId(node.into()), SessionId(1), env!("CARGO_PKG_VERSION").to_owned());
+        let node = NodeId(node.into());
+        let session = SessionId(1);
+        let version = env!("CARGO_PKG_VERSION").to_owned();
         let started = NodeStarted { node, session, version, mesh_address, admin_url, transfer_url, now_ms };
         self.apply(&Command::Members(NodeStarted(started))).map(drop)
     }
@@ -81,7 +85,8 @@ impl Cluster {
         self.last_blob += 1;
         let mut sha256 = [0; 32];
         sha256[..16].copy_from_slice(&self.last_blob.to_le_bytes());
-        let (path, blob) = (path(file)?, BlobId(self.last_blob));
+        let path = path(file)?;
+        let blob = BlobId(self.last_blob);
         let file = FileStored {
             account: account.clone(),
             path: path.clone(),
@@ -107,7 +112,8 @@ impl Cluster {
 
     /// Applies a command as a node does: readers hold the previous state in the meantime, and it is freed afterwards.
     pub(crate) fn apply(&mut self, command: &Command) -> Result<Outcome, Failure> {
-        let (begin, view) = (Instant::now(), self.state.clone());
+        let begin = Instant::now();
+        let view = self.state.clone();
         let outcome = self.state.apply(command);
         drop(view);
         self.longest = self.longest.max(begin.elapsed());

@@ -26,7 +26,8 @@ fn begin(cluster: &mut Cluster, account: &AccountName) -> Result<EventId, Failur
 }
 
 fn change(event: EventId, step: usize, change: RunChange) -> Command {
-    let (step, now_ms) = (step as u32, NOW_MS);
+    let step = step as u32;
+    let now_ms = NOW_MS;
     Command::Runs(ChangeRun(ChangeRun { event, attempt: 1, node: NODE, session: SESSION, step, change, now_ms }))
 }
 
@@ -72,7 +73,8 @@ pub(crate) fn measure(files: usize) -> Result<(), Failure> {
     let empty_mb = resident_mb()?;
     // The measured decisions need room too.
     let account = fill(&mut cluster, files.saturating_sub(DECISIONS))?;
-    let (remembered, used_mb) = (cluster.state.guards.usage().files, resident_mb()? - empty_mb);
+    let remembered = cluster.state.guards.usage().files;
+    let used_mb = resident_mb()? - empty_mb;
     println!("{remembered} remembered files: {used_mb} MB, {} bytes for each", used_mb * 1_000_000 / remembered.max(1));
     let mut times = Vec::new();
     for number in files..files + DECISIONS {
@@ -84,12 +86,15 @@ pub(crate) fn measure(files: usize) -> Result<(), Failure> {
         finish(&mut cluster.state, event)?;
     }
     times.sort_unstable();
-    let (median, high) = (times[DECISIONS / 2], times[DECISIONS * 99 / 100]);
+    let median = times[DECISIONS / 2];
+    let high = times[DECISIONS * 99 / 100];
     println!("a decision on contents and id: {median:.0?} in the median, {high:.0?} in the 99th percentile");
-    let (started, mut snapshot) = (Instant::now(), Vec::new());
+    let started = Instant::now();
+    let mut snapshot = Vec::new();
     cluster.state.encode_snapshot(&mut snapshot)?;
     println!("write a snapshot of {} MB: {:.1?}", snapshot.len() / 1_000_000, started.elapsed());
-    let (started, before) = (Instant::now(), cluster.state.guards.usage().files);
+    let started = Instant::now();
+    let before = cluster.state.guards.usage().files;
     cluster.apply(&Command::Tick { now_ms: NOW_MS + HOUR_MS + PERIOD_MS })?;
     println!("a tick that expires {} files: {:.1?}", before - cluster.state.guards.usage().files, started.elapsed());
     drop(cluster);

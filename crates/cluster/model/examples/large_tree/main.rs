@@ -57,19 +57,25 @@ fn measure_reads(state: &State, account: &AccountName) -> Result<(), Failure> {
     let begin = Instant::now();
     let found =
         state.transfers.values().filter(|row| row.path.as_str().to_lowercase().contains("report-7.csv")).count();
-    let (took_ms, of) = (begin.elapsed().as_secs_f64() * 1e3, state.transfers.len());
+    let took_ms = begin.elapsed().as_secs_f64() * 1e3;
+    let of = state.transfers.len();
     println!("search a name among {of} transfers: {found} in {took_ms:.0} ms");
     let mut snapshot = Vec::new();
     state.encode_snapshot(&mut snapshot)?;
-    let (begin, before_mb) = (Instant::now(), resident_mb()?);
+    let begin = Instant::now();
+    let before_mb = resident_mb()?;
     State::check_snapshot(&mut snapshot.as_slice())?;
-    let (took_s, more_mb) = (begin.elapsed().as_secs_f64(), resident_mb()?.saturating_sub(before_mb));
+    let took_s = begin.elapsed().as_secs_f64();
+    let more_mb = resident_mb()?.saturating_sub(before_mb);
     println!("read back a snapshot of {} MB: {took_s:.1} s, {more_mb} MB more memory", snapshot.len() / 1_000_000);
     Ok(())
 }
 
 fn measure_folders(cluster: &mut Cluster, account: &AccountName) -> Result<(), Failure> {
-    let (from, to, replaces, now_ms) = (path("in")?, path("copy")?, Replaces::Nothing, NOW_MS);
+    let from = path("in")?;
+    let to = path("copy")?;
+    let replaces = Replaces::Nothing;
+    let now_ms = NOW_MS;
     let copy = CopyEntry {
         account: account.clone(),
         from: from.clone(),

@@ -17,7 +17,9 @@ pub(crate) fn measure(cluster: &mut Cluster, account: &AccountName) -> Result<()
         Step::Action { kind: ActionKind::Schedule, settings: String::new() },
         Step::Scan { scanner: "av".parse()? },
     ];
-    let (account, lane, priority) = (account.clone(), None, None);
+    let account = account.clone();
+    let lane = None;
+    let priority = None;
     let route = Command::Routes(PutKindRoute {
         account: account.clone(),
         kind: kind.clone(),
@@ -51,7 +53,8 @@ pub(crate) fn measure(cluster: &mut Cluster, account: &AccountName) -> Result<()
     let mut refused = Vec::new();
     for number in 0..RUN_FILES_MAX {
         cluster.last_blob += 1;
-        let (path, blob) = (path(&format!("unpacked/{}/{number}", number % 100))?, BlobId(cluster.last_blob));
+        let path = path(&format!("unpacked/{}/{number}", number % 100))?;
+        let blob = BlobId(cluster.last_blob);
         let file = FileSubject { path, blob, length: 1, sha256: Sha256([1; 32]), transfer: TransferId(1) };
         let hold =
             RunChange::HoldResult { result: WorkFile { account: account.clone(), file }, holders: HOLDERS.into() };
@@ -94,7 +97,8 @@ fn step(cluster: &mut Cluster, operation: &str, event: EventId, one: RunChange) 
 fn completion(event: EventId) -> Command {
     let worker = WorkerId(1);
     let report = |step| {
-        let (kind, result) = ("move".to_owned(), StepResult::Succeeded { detail: "10000 files".to_owned() });
+        let kind = "move".to_owned();
+        let result = StepResult::Succeeded { detail: "10000 files".to_owned() };
         StepReport { step, kind, attempt: 1, node: NODE, worker, started_ms: NOW_MS, duration_us: 1, result }
     };
     let results =

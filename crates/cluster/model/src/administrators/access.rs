@@ -296,7 +296,8 @@ pub(super) fn put_delegate(
     }
     let role = Some(AdministratorRole::Delegate);
     let outcome = put_administrator(state, name, password, role, must_change_password, now_ms)?;
-    let (accounts, groups) = (accounts.iter().cloned().collect(), groups.iter().cloned().collect());
+    let accounts = accounts.iter().cloned().collect();
+    let groups = groups.iter().cloned().collect();
     state.administrators.delegations.insert(name.clone(), Delegation { accounts, groups });
     Ok(outcome)
 }

@@ -108,7 +108,8 @@ impl AdministratorCommand {
                 handles_files,
                 now_ms,
             } => {
-                let (password, must_change) = (password.as_ref(), *must_change_password);
+                let password = password.as_ref();
+                let must_change = *must_change_password;
                 let outcome = match accounts {
                     Some(accounts) => put_delegate(state, name, password, must_change, accounts, groups, *now_ms),
                     None => put_administrator(state, name, password, *role, must_change, *now_ms),

@@ -100,7 +100,8 @@ pub(super) fn check_keyholders(state: &State, by: Author<'_>, change: &ApprovalC
         ApprovalChange::Approve { request } => return Ok(check_second_person(state, by, request)?),
         ApprovalChange::Reject { request, .. } | ApprovalChange::Withdraw { request } => request,
     };
-    let (row, caller) = (state.approvals.open_request(request, state.header.clock_ms)?, keyholders(state, by));
+    let row = state.approvals.open_request(request, state.header.clock_ms)?;
+    let caller = keyholders(state, by);
     let requester = name_of((&row.origin, row.credential.as_str()));
     let may_be_caller = |subject: &AccountName| {
         requester != Some(subject.as_str()) && (caller.has_unknown || caller.names.contains(subject.as_str()))
@@ -126,7 +127,8 @@ fn has_lost_certificate(state: &State, row: &ApprovalRequest) -> bool {
 }
 
 fn check_second_person(state: &State, by: Author<'_>, request: u64) -> Result<(), ApprovalRefusal> {
-    let (row, approver) = (state.approvals.open_request(request, state.header.clock_ms)?, keyholders(state, by));
+    let row = state.approvals.open_request(request, state.header.clock_ms)?;
+    let approver = keyholders(state, by);
     if approver.has_unknown {
         return Err(ApprovalRefusal::UnknownKeyholder);
     }
@@ -163,7 +165,8 @@ pub fn approvals_needed(state: &State, row: &ApprovalRequest) -> usize {
 
 fn approve(state: &mut State, by: Author<'_>, request: u64, now_ms: u64) -> Result<Outcome, Rejection> {
     let mut row = state.approvals.open_request(request, state.header.clock_ms)?.clone();
-    let (needed, requester) = (approvals_needed(state, &row), keyholders_of_request(state, &row));
+    let needed = approvals_needed(state, &row);
+    let requester = keyholders_of_request(state, &row);
     row.approved_by.push(by.0.who.clone());
     let credential = approved_credential(&row.credential, request, &row);
     let (change, Deviations { remarks, is_reduced }) = approvable_change_with(state, request, &row, &credential)?;

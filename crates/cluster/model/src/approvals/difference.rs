@@ -109,7 +109,9 @@ impl ComparedCommands {
 fn request_rows(
     descriptions: impl Iterator<Item = ChangeDescription>,
 ) -> Vec<([Option<String>; 2], Vec<ChangeDescription>)> {
-    let (mut rows, mut row, mut bytes) = (Vec::new(), Vec::new(), 0);
+    let mut rows = Vec::new();
+    let mut row = Vec::new();
+    let mut bytes = 0;
     for change in descriptions {
         if bytes >= REQUEST_ROW_BYTES {
             rows.push(std::mem::take(&mut row));
@@ -268,7 +270,8 @@ pub(super) fn old_comparison(state: &State, next: &State, by: Author<'_>, change
         values
     };
     let before: Vec<_> = commands.iter().map(|command| OldValues::of(state, command)).collect();
-    let (target, after) = (target_of(state, by, &before), commands.iter().map(asked_for).collect::<Vec<_>>());
+    let target = target_of(state, by, &before);
+    let after = commands.iter().map(asked_for).collect::<Vec<_>>();
     let rows = vec![(changed_values_in_words(&before, &after), Vec::new())];
     Comparison { target, intent: hash_of(&(target, titles, after)), rows }
 }
@@ -276,7 +279,8 @@ pub(super) fn old_comparison(state: &State, next: &State, by: Author<'_>, change
 fn differences(state: &State, next: &State, commands: &[Command]) -> Vec<Difference> {
     let mut describer = ChangeDescriber::default();
     let difference = |command: &Command| {
-        let ((operation, subject), mut change) = (title_of(command), describer.describe(state, next, command));
+        let (operation, subject) = title_of(command);
+        let mut change = describer.describe(state, next, command);
         if command.needs_repeat() {
             // The lifetime of a token counts from the repetition.
             change.fields.retain(|field| field.field != "expires_at");

@@ -27,7 +27,8 @@ pub(super) fn without_edge_keys(state: &State, command: &Command) -> Option<Comm
     if let Some(stored) = old.filter(|old| old.urls == integration.urls).map(fields) {
         settings.extend(stored.into_iter().filter(|(field, _)| field == "fingerprint" || field == "renewed_at_ms"));
     }
-    let (secret, settings) = (Some(Sealed(Vec::new())), Value::Object(settings).to_string());
+    let secret = Some(Sealed(Vec::new()));
+    let settings = Value::Object(settings).to_string();
     let integration = Integration { secret, settings, ..integration.clone() };
     Some(Command::Integrations(PutIntegration {
         name: name.clone(),

@@ -166,7 +166,8 @@ fn open_request_for(
     comparison: &Comparison,
     old: impl FnOnce() -> Comparison,
 ) -> Option<(u64, ApprovalRequest)> {
-    let (holders, old) = (keyholders(state, by), LazyCell::new(old));
+    let holders = keyholders(state, by);
+    let old = LazyCell::new(old);
     let is_open = |row: &ApprovalRequest| row.status.is_open() && row.expires_ms > state.header.clock_ms;
     let is_same = |row: &ApprovalRequest| match row.recorded_keyholders() {
         None if legacy::describes_changes(state) => row.intent == old.intent,

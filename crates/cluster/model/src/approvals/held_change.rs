@@ -66,7 +66,8 @@ fn untouched_by(state: &State, command: &Command) -> Option<Untouched> {
     match command {
         Command::Partners(ChangeSshAccess { account, change: SshAccessChange::PutKey(new), .. }) => {
             let old = state.partners.ssh_keys().get(&(account.clone(), new.fingerprint.clone()))?;
-            let (label, networks) = (old.label == new.label, old.networks == new.networks);
+            let label = old.label == new.label;
+            let networks = old.networks == new.networks;
             Some(Untouched::OfKey { label, expiry: old.expires_ms == new.expires_ms, networks })
         }
         Command::Administrators(PutAdministrator { name, password: None, must_change_password, .. }) => {
@@ -81,7 +82,9 @@ fn untouched_by(state: &State, command: &Command) -> Option<Untouched> {
 pub(super) fn guarded_target(state: &State, by: Author<'_>, commands: Vec<Command>) -> Sha256 {
     let (origin, credential) = by;
     let lacks_right = super::rights::exceeds_file_right(state, origin, credential, &commands);
-    let (mut complete, mut owners, mut others) = (Vec::new(), Vec::new(), Vec::new());
+    let mut complete = Vec::new();
+    let mut owners = Vec::new();
+    let mut others = Vec::new();
     for command in commands {
         match facts_for(state, &command) {
             Facts::Complete(hash) => complete.push(hash),
@@ -169,8 +172,10 @@ pub(super) fn approvable_change_with(
     row: &ApprovalRequest,
     drafted_credential: &str,
 ) -> Result<(HeldChange, Deviations), Rejection> {
-    let (change, by) = (state.approvals.stored_change(request, row)?, (&row.origin, row.credential.as_str()));
-    let (requested, safeguards) = (change.commands(), Some(row.safeguards()).filter(|one| one.requester.is_some()));
+    let change = state.approvals.stored_change(request, row)?;
+    let by = (&row.origin, row.credential.as_str());
+    let requested = change.commands();
+    let safeguards = Some(row.safeguards()).filter(|one| one.requester.is_some());
     let is_stale = match safeguards {
         Some(_) => {
             guarded_target(state, by, requested.clone()) != row.target
@@ -187,7 +192,8 @@ pub(super) fn approvable_change_with(
     else {
         return Ok((change, Deviations::default()));
     };
-    let (mut commands, mut remarks) = (Vec::new(), credentials_at_reset(state, row, &change.command).1);
+    let mut commands = Vec::new();
+    let mut remarks = credentials_at_reset(state, row, &change.command).1;
     for (at, command) in (0u32..).zip(requested) {
         commands.push(rebased(state, command, safeguards.untouched.get(&at), &mut remarks));
     }
@@ -310,7 +316,8 @@ fn is_settlement(command: &EncodedCommand) -> bool {
 
 /// Replaces each command of a change by the one at its position, or leaves it out.
 fn with_commands(change: &HeldChange, commands: Vec<Option<Command>>, remarks: &[String]) -> HeldChange {
-    let (mut commands, mut parts) = (commands.into_iter(), change.parts.clone());
+    let mut commands = commands.into_iter();
+    let mut parts = change.parts.clone();
     if parts.is_empty() {
         let (operation, subject) = change.title();
         let nothing =

@@ -308,7 +308,8 @@ pub(super) fn note_sharing(state: &mut State, by: Author<'_>, recorded: Option<K
     let mut sharing = row.sharing.clone();
     match credential {
         None => {
-            let (password, set_ms) = (row.password.clone(), state.header.clock_ms);
+            let password = row.password.clone();
+            let set_ms = state.header.clock_ms;
             let outlasts_replacement =
                 name_of(by).is_some() && state.approvals.policy().is_some() && keeps_password_authors(state);
             sharing.password = Some(GivenPassword { password, by: holders, set_ms, outlasts_replacement });

@@ -89,7 +89,8 @@ pub(super) fn safeguards_of_old_lock_out(
         return None;
     }
     let only_disables = |put: &PutAccount| {
-        let (name, expected_version) = (put.name.clone(), put.expected_version);
+        let name = put.name.clone();
+        let expected_version = put.expected_version;
         *put == PutAccount { enabled: Some(false), expected_version, ..PutAccount::new(name, put.now_ms) }
     };
     let created_ms = match command {

@@ -83,7 +83,8 @@ pub(super) fn explain(
     if row.status != ApprovalStatus::Waiting {
         return Err(ApprovalRefusal::NotWaiting { request, status: row.status }.into());
     }
-    let (former, reason) = (row.outline.reason.clone(), shortened(reason.to_owned()));
+    let former = row.outline.reason.clone();
+    let reason = shortened(reason.to_owned());
     if former != reason {
         state.advance_clock(now_ms);
         let values = [former, reason.clone()].map(|text| Some(text).filter(|text| !text.is_empty()));

@@ -42,8 +42,9 @@ impl As2 {
             if self.message(&message.partner, &message.message_id).is_some() {
                 return Err(Rejection::ConditionFailed);
             }
-            let (partner, message_id, has_details) =
-                (message.partner.clone(), message.message_id.clone(), arrival.is_some());
+            let partner = message.partner.clone();
+            let message_id = message.message_id.clone();
+            let has_details = arrival.is_some();
             let blank = As2Arrival { partner, message_id, protection: String::new(), receipt: None };
             self.inbox.add(id, message, arrival.unwrap_or(blank));
             if !has_details {
@@ -86,7 +87,8 @@ pub(super) fn store_as2_message(state: &mut State, command: &StoreAs2Message) ->
     // Release 0.9 chooses the route by the numbered name.
     let sent_as = if legacy::has_arrivals(state) { &store.file.path } else { &file.path };
     let target = files::check_file(state, &file, WayIn::As2, sent_as, 0, false)?;
-    let (partner, message_id) = (arrival.partner.clone(), arrival.message_id.clone());
+    let partner = arrival.partner.clone();
+    let message_id = arrival.message_id.clone();
     let delivery = receipt_url.clone().zip(arrival.receipt.as_ref()).map(|(url, receipt)| As2ReceiptDelivery {
         partner: partner.clone(),
         message_id: message_id.clone(),

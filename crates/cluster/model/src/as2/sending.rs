@@ -58,7 +58,8 @@ pub(crate) fn change_dispatch(
             if let Some((former, _)) = state.as2.open_dispatch(event.id, step, *position) {
                 close_as2_dispatch(state, former);
             }
-            let (length, sha256) = (envelope.length, envelope.sha256);
+            let length = envelope.length;
+            let sha256 = envelope.sha256;
             state.contents.insert(envelope.blob, BlobRecord::new(length, sha256, holders, 1));
             let row = As2Dispatch {
                 sealed: sealed.clone(),

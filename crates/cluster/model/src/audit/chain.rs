@@ -60,7 +60,8 @@ impl AuditRecord {
     /// length (8 bytes, big-endian), and an absent field has a length of all ones, so the encoding is unambiguous. The parts of the
     /// descriptions follow in the same way, so a row without any has the hash of release 0.9. Part of the format.
     pub fn hash(&self) -> Sha256 {
-        let (id, at_ms) = (self.id.0.to_string(), self.at_ms.to_string());
+        let id = self.id.0.to_string();
+        let at_ms = self.at_ms.to_string();
         let parts: [Option<&[u8]>; 11] = [
             Some(LABEL),
             Some(id.as_bytes()),
@@ -235,7 +236,9 @@ mod tests {
 
     fn described() -> AuditRecord {
         use crate::{AffectedPartners, ChangeDescription, ChangeEffect, FieldChange, FieldChangeKind};
-        let (field, step, new) = ("steps[0].site".to_owned(), Some("send".to_owned()), Some("bank".to_owned()));
+        let field = "steps[0].site".to_owned();
+        let step = Some("send".to_owned());
+        let new = Some("bank".to_owned());
         let change = ChangeDescription {
             subject: "route".to_owned(),
             effect: ChangeEffect::Change,

@@ -116,7 +116,8 @@ pub(super) fn count_removed_audit_row(state: &mut State, row: &AuditRecord) {
     if !legacy::has_full_records(state) {
         return;
     }
-    let (retention_s, removed_ms) = (state.parameters.audit_retention_s(), state.header.clock_ms);
+    let retention_s = state.parameters.audit_retention_s();
+    let removed_ms = state.header.clock_ms;
     let is_about_the_log = row.link().is_some() || (row.is_of_system() && row.operation == SHORTEN_OPERATION);
     state.audit.change_shortening(|record| {
         record.removed_rows += 1;

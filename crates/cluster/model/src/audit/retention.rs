@@ -129,7 +129,8 @@ fn end_run(state: &mut State, limit: u64, run_rows: u64) {
 fn remove_old_runs(state: &mut State, until: u64, rows_max: u64) -> AuditId {
     let link_at = |copy: &State, id: &AuditId| copy.audit.get(id)?.link();
     let newest_link = state.audit.index.links.iter().next_back().and_then(|id| link_at(state, id));
-    let (mut removed_until, mut removed) = (newest_link.map_or(0, |link| link.removed_until.0), 0);
+    let mut removed_until = newest_link.map_or(0, |link| link.removed_until.0);
+    let mut removed = 0;
     while removed < REMOVED_MAX && state.audit.counted_rows() > rows_max {
         let next = state.audit.index.links.range(AuditId(removed_until + 2)..).next().filter(|id| id.0 <= until);
         let Some((end, link)) = next.and_then(|id| Some((*id, link_at(state, id)?))) else { break };

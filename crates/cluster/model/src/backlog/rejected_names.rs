@@ -80,8 +80,8 @@ pub(super) fn drop_own_names(
     after: Option<String>,
     items: &mut usize,
 ) -> Option<Job> {
-    let (top, after) =
-        (state.folder(&account, "").map(|top| (&account, top)), after.map(|path| (account.clone(), path)));
+    let top = state.folder(&account, "").map(|top| (&account, top));
+    let after = after.map(|path| (account.clone(), path));
     let (found, stop) = search(state, &blobs, top.into_iter(), after.as_ref(), items);
     found.iter().for_each(|at| files::drop_file_at(state, at));
     if let Some((_, path)) = stop {
@@ -116,7 +116,9 @@ fn search<'a>(
     after: Option<&Position>,
     items: &mut usize,
 ) -> (Vec<OwnedPath<'static>>, Option<Position>) {
-    let (mut found, mut stop, mut visits) = (Vec::new(), None, *items * VISITS_PER_ITEM);
+    let mut found = Vec::new();
+    let mut stop = None;
+    let mut visits = *items * VISITS_PER_ITEM;
     'accounts: for (account, top) in tops {
         let behind = after.filter(|(first, _)| first == account).map(|(_, path)| path.as_str());
         let mut walk = Walk::after(top, behind);

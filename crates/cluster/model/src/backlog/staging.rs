@@ -52,7 +52,9 @@ pub(crate) fn in_parts<T: Stageable>(
     change: u128,
     now_ms: u64,
 ) -> Result<Vec<Command>, Rejection> {
-    let (mut parts, mut room, mut total): (Vec<Vec<T>>, usize, usize) = (Vec::new(), 0, 0);
+    let mut parts: Vec<Vec<T>> = Vec::new();
+    let mut room: usize = 0;
+    let mut total: usize = 0;
     for item in items {
         let bytes = item.staged_bytes();
         if bytes > PART_BYTES_MAX {

@@ -31,7 +31,9 @@ pub fn aligned<T: PartialEq>(old: &[T], new: &[T]) -> Vec<(Option<usize>, Option
             common[left][right] = if one == other { common[left + 1][right + 1] + 1 } else { without_one };
         }
     }
-    let (mut left, mut right, mut pairs) = (0, 0, Vec::new());
+    let mut left = 0;
+    let mut right = 0;
+    let mut pairs = Vec::new();
     loop {
         let pair = match (old.get(left), new.get(right)) {
             (Some(one), Some(other)) if one == other => (Some(left), Some(right)),
@@ -52,7 +54,8 @@ fn changed_entries(old: &[Value], new: &[Value]) -> Option<[Vec<Value>; 2]> {
         let other: BTreeSet<String> = other.iter().map(Value::to_string).collect();
         list.iter().cloned().partition(|entry| other.contains(&entry.to_string()))
     };
-    let ((kept, left), (also_kept, joined)) = (split(old, new), split(new, old));
+    let (kept, left) = split(old, new);
+    let (also_kept, joined) = split(new, old);
     (kept == also_kept).then_some([left, joined])
 }
 
@@ -112,7 +115,8 @@ impl Comparison<'_> {
             let old_types: Vec<_> = removed.iter().map(|at| type_of(&old[*at])).collect();
             let new_types: Vec<_> = added.iter().map(|at| type_of(&new[*at])).collect();
             for (left, right) in aligned(&old_types, &new_types) {
-                let (left, right) = (left.map(|at| removed[at]), right.map(|at| added[at]));
+                let left = left.map(|at| removed[at]);
+                let right = right.map(|at| added[at]);
                 let sides = [left.map(|at| &old[at]), right.map(|at| &new[at])];
                 let field = format!("{field}[{}]", right.or(left).unwrap_or_default());
                 self.step = sides.into_iter().flatten().find_map(type_of);
@@ -153,9 +157,11 @@ mod tests {
 
     #[test]
     fn an_inserted_step_does_not_mark_the_later_ones_as_changed() {
-        let (scan, log) = (json!({"type": "scan"}), json!({"type": "log", "message": "done"}));
+        let scan = json!({"type": "scan"});
+        let log = json!({"type": "log", "message": "done"});
         let send = |site: &str| json!({"type": "send", "site": site, "folder": "in"});
-        let (old, new) = (json!({"steps": [send("bank"), log]}), json!({"steps": [scan, send("other"), log]}));
+        let old = json!({"steps": [send("bank"), log]});
+        let new = json!({"steps": [scan, send("other"), log]});
         assert_eq!(
             sentences(&old, &new),
             ["Step 1 is added: scan.", "Step 2 (send): site changes from bank to other."]

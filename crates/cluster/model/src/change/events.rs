@@ -30,7 +30,9 @@ pub(super) fn name_of(events: &[EventId]) -> String {
 
 /// The events before and after the action, without the refused ones.
 pub(super) fn sides(before: &State, after: &State, events: &[EventId]) -> [Subject; 2] {
-    let (mut old, mut new, mut owners) = (Row::default(), Row::default(), Owners::default());
+    let mut old = Row::default();
+    let mut new = Row::default();
+    let mut owners = Owners::default();
     let mut rerouted: Vec<([&Route; 2], Vec<EventId>)> = Vec::new();
     for former in events.iter().filter_map(|id| before.queue.events().get(id)) {
         let current = after.queue.events().get(&former.id);

@@ -44,7 +44,8 @@ pub(crate) struct Subject {
 
 impl Subject {
     pub(super) fn new(name: impl ToString, row: Option<Row>) -> Self {
-        let (name, fields) = (name.to_string(), row.map(|row| row.0));
+        let name = name.to_string();
+        let fields = row.map(|row| row.0);
         Self { name, fields, words: None, owners: Owners::default(), drawn: None }
     }
 

@@ -174,7 +174,8 @@ mod tests {
             let origin = Origin { who: "ann".to_owned(), remote: String::new() };
             Command::Attributed { origin, credential: String::new(), command: EncodedCommand::new(&command), now_ms: 7 }
         };
-        let (tick, unknown) = (Command::Tick { now_ms: 7 }, EncodedCommand(vec![255, 3]));
+        let tick = Command::Tick { now_ms: 7 };
+        let unknown = EncodedCommand(vec![255, 3]);
         for command in [tick.clone(), of_a_person(tick.clone()), of_a_person(within(EncodedCommand::new(&tick)))] {
             assert!(command.is_readable(), "{command:?}");
         }

@@ -42,7 +42,8 @@ impl Stageable for EncodedCommand {
     }
 
     fn too_large() -> Rejection {
-        let (commands, removals) = (COMMANDS_MAX as u64, REMOVALS_MAX as u64);
+        let commands = COMMANDS_MAX as u64;
+        let removals = REMOVALS_MAX as u64;
         BatchTooLarge { commands, removals, bytes: Self::BYTES_MAX as u64 }.into()
     }
 
@@ -164,7 +165,8 @@ impl BatchContents {
 }
 
 pub(super) fn read_batch(state: &State, staged: &[&EncodedCommand]) -> Option<BatchContents> {
-    let (mut commands, mut settled) = (Vec::new(), Vec::new());
+    let mut commands = Vec::new();
+    let mut settled = Vec::new();
     for command in staged {
         match command.decode()? {
             Command::Configuration(SettleItems { items }) if legacy::records_manual_changes(state) => {

@@ -66,7 +66,8 @@ impl EncryptedBlobs {
     }
 
     fn unpacked(&self, blob: BlobId, stored: &BlobRecord) -> Option<EncryptedBlob> {
-        let (clear, contents) = (stored.clear?, self.origins.get(&blob).copied());
+        let clear = stored.clear?;
+        let contents = self.origins.get(&blob).copied();
         Some(EncryptedBlob { key: clear.key(), length: clear.length(), sha256: clear.sha256, contents })
     }
 
@@ -155,7 +156,8 @@ impl Contents {
     /// Records that a new blob, whose row still has the clear values, stores this ciphertext.
     pub(crate) fn note_encrypted(&mut self, blob: BlobId, ciphertext: Ciphertext) {
         if let Some(clear) = self.rows.get(&blob).cloned() {
-            let (length, sha256) = (clear.length, Sha256(clear.hash.0));
+            let length = clear.length;
+            let sha256 = Sha256(clear.hash.0);
             let row = EncryptedBlob { key: ciphertext.key, length, sha256, contents: None };
             self.insert_encrypted(blob, row, ciphertext, clear.holders.to_vec(), clear.references);
         }
@@ -184,7 +186,8 @@ impl Contents {
 
     /// Records that a blob is encrypted. Returns `None` if the blob or the key cannot exist.
     pub(super) fn set_encrypted(&mut self, blob: BlobId, row: EncryptedBlob) -> Option<()> {
-        let (clear, encrypted) = (ClearContents::of(&row)?, &mut self.encrypted);
+        let clear = ClearContents::of(&row)?;
+        let encrypted = &mut self.encrypted;
         self.rows.update(&blob, |stored| {
             encrypted.remove(blob, stored);
             stored.clear = Some(clear);

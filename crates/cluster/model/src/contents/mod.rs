@@ -160,8 +160,10 @@ impl Contents {
 
     /// Takes over the rows of blobs, and everything that is derived from them.
     fn take_blobs_of(&mut self, other: &Self) {
-        (self.rows, self.by_holders) = (other.rows.clone(), other.by_holders.clone());
-        (self.stored_bytes, self.encrypted) = (other.stored_bytes, other.encrypted.clone());
+        self.rows = other.rows.clone();
+        self.by_holders = other.by_holders.clone();
+        self.stored_bytes = other.stored_bytes;
+        self.encrypted = other.encrypted.clone();
     }
 
     /// Adds a reference from a file, event or upload.

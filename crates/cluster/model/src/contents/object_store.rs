@@ -136,7 +136,8 @@ impl Contents {
         for (blob, _) in self.begun_objects.clone().iter().filter(|(_, row)| row.site == *site) {
             self.begun_objects.remove(blob);
         }
-        let (objects, count) = (self.objects.clone(), self.objects_at(site.as_str()).all as usize);
+        let objects = self.objects.clone();
+        let count = self.objects_at(site.as_str()).all as usize;
         objects.iter().filter(|(_, row)| row.site == *site).take(count).for_each(|(blob, _)| self.forget_object(*blob));
     }
 

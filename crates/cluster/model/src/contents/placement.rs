@@ -33,8 +33,8 @@ impl State {
                 needed: needed_zones as u64,
             }));
         }
-        let (needed, stay) =
-            (self.needed_replicas(), holders.iter().filter(|node| self.members.keeps_contents(**node)).count());
+        let needed = self.needed_replicas();
+        let stay = holders.iter().filter(|node| self.members.keeps_contents(**node)).count();
         if stay < needed {
             return Err(TooFewReplicas { copies: stay as u64, needed: needed as u64 }.into());
         }

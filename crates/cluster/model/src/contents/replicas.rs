@@ -42,7 +42,8 @@ impl State {
 
     /// While new files need fewer copies than `Files.replicas`, a sentence that says so and gives the reason.
     pub fn replica_shortfall(&self) -> Option<String> {
-        let (needed, wanted) = (self.needed_replicas(), self.parameters.wanted_replicas());
+        let needed = self.needed_replicas();
+        let wanted = self.parameters.wanted_replicas();
         if needed >= wanted {
             return None;
         }

@@ -40,7 +40,8 @@ pub(crate) const HELD: Part = table_part!(positional, |state| state.contents.hel
 
 /// Starts with the rows of the earlier state, and changes those that differ. [`read_encrypted`] continues with their clear values.
 fn read_blobs(state: &mut State, reader: &mut Reader<'_, '_>) -> Result<(), SnapshotError> {
-    let (earlier, contents) = (reader.earlier.contents.clone(), &mut state.contents);
+    let earlier = reader.earlier.contents.clone();
+    let contents = &mut state.contents;
     contents.take_blobs_of(&earlier);
     let mut ids = earlier.iter().map(|(id, _)| *id).peekable();
     for _ in 0..reader.count()? {
@@ -67,7 +68,8 @@ fn write_encrypted(state: &State, writer: &mut Writer<'_, '_>) -> Result<(), Sna
 }
 
 fn read_encrypted(state: &mut State, reader: &mut Reader<'_, '_>) -> Result<(), SnapshotError> {
-    let (earlier, contents) = (reader.earlier.contents.clone(), &mut state.contents);
+    let earlier = reader.earlier.contents.clone();
+    let contents = &mut state.contents;
     let mut ids = earlier.encrypted_blobs().map(|(id, ..)| id).peekable();
     for _ in 0..reader.count()? {
         let (id, row): (BlobId, EncryptedBlob) = reader.row()?;

@@ -119,7 +119,9 @@ pub(super) fn change_erasure(state: &mut State, change: &ErasureChange, now_ms: 
         ErasureChange::ObjectsDeleted { number } => row.objects = row.objects.max(*number),
         ErasureChange::Request { is_urgent } => {
             state.advance_clock(now_ms);
-            (row.number, row.requested_ms, row.deleted_ms) = (row.number + 1, state.header.clock_ms, None);
+            row.number += 1;
+            row.requested_ms = state.header.clock_ms;
+            row.deleted_ms = None;
             row.waiting_since_ms.get_or_insert(row.requested_ms);
             if *is_urgent {
                 row.urgent = row.number;
@@ -150,9 +152,11 @@ pub(crate) fn settle_erasure(state: &mut State) {
     if finished <= row.finished {
         return;
     }
-    let (clock_ms, members) = (state.header.clock_ms, &state.members);
+    let clock_ms = state.header.clock_ms;
+    let members = &state.members;
     state.encryption.erasures.update(&(), |row| {
-        (row.finished, row.finished_ms) = (finished, clock_ms);
+        row.finished = finished;
+        row.finished_ms = clock_ms;
         row.waiting_since_ms = (finished < row.number).then_some(row.requested_ms);
         row.nodes.retain(|node, _| members.contains(node));
     });

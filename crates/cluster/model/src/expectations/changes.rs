@@ -72,11 +72,13 @@ pub(super) fn put_expectation(
     check_expectation_owner(state, &key.owner)?;
     let former = state.expectations.rows.get(key);
     check_version(expected_version, former.map_or(0, |row| row.version))?;
-    let (files, bytes) = (ExpectedFiles::COUNT_MAX, Expectation::BYTES_MAX);
+    let files = ExpectedFiles::COUNT_MAX;
+    let bytes = Expectation::BYTES_MAX;
     if !(1..=files).contains(&expectation.files.count) || expectation.json().len() > bytes {
         return Err(ExpectationTooLarge { files: files.into(), bytes: bytes as u64 }.into());
     }
-    let (of_owner, all) = (Expectation::OF_OWNER_MAX, Expectation::ALL_MAX);
+    let of_owner = Expectation::OF_OWNER_MAX;
+    let all = Expectation::ALL_MAX;
     let is_full = state.expectations.rows.len() >= all
         || state.expectations.expectations_of(key.owner.clone()).count() >= of_owner;
     if former.is_none() && is_full {
@@ -84,7 +86,8 @@ pub(super) fn put_expectation(
     }
     let first_version = former.filter(|row| !row.is_paused).map(|row| row.first_version);
     state.advance_clock(now_ms);
-    let (version, changed_ms) = (state.next_version(), state.header.clock_ms);
+    let version = state.next_version();
+    let changed_ms = state.header.clock_ms;
     let first_version = first_version.unwrap_or(version);
     state
         .expectations

@@ -125,8 +125,10 @@ pub(crate) fn count_expected_download(state: &mut State, row: &Activity, now_ms:
     // The last request of a resumed download has only a part of the bytes.
     let is_joined = row.link_download().is_some() || row.fetched.is_none();
     let bytes = row.downloaded_file().filter(|_| is_joined).map_or(row.bytes, |read| read.length);
-    let (length, at_ms) = (file.map_or(bytes, |file| file.length), now_ms.max(state.header.clock_ms));
-    let (kind, contents) = (ExpectationKind::Fetch, blob.0);
+    let length = file.map_or(bytes, |file| file.length);
+    let at_ms = now_ms.max(state.header.clock_ms);
+    let kind = ExpectationKind::Fetch;
+    let contents = blob.0;
     let sent_as = row.downloaded_file().and_then(|read| files::path_before_numbering(state, read.transfer, &path));
     let file = CountedFile { kind, path, length, contents, transfer: None, transferred_ms: at_ms, at_ms, sent_as };
     count_expected_file(state, &row.account, &file);
@@ -182,8 +184,11 @@ pub(crate) fn count_expected_placement(state: &mut State, run: &EventRecord, fil
     // An expectation names the folders of its own account, as it does for `send`.
     let folder = state.transfers.get(&file.transfer).and_then(|row| row.path.folders().last()).unwrap_or_default();
     let Ok(path) = name.inside(folder) else { return };
-    let (at_ms, sent_as) = (state.header.clock_ms, files::path_before_numbering(state, file.transfer, &path));
-    let (kind, length, contents) = (ExpectationKind::Deliver, file.length, contents_of(file.sha256));
+    let at_ms = state.header.clock_ms;
+    let sent_as = files::path_before_numbering(state, file.transfer, &path);
+    let kind = ExpectationKind::Deliver;
+    let length = file.length;
+    let contents = contents_of(file.sha256);
     let file = CountedFile { kind, path, length, contents, transfer: None, transferred_ms: at_ms, at_ms, sent_as };
     count_expected_file(state, &run.account, &file);
 }

@@ -64,7 +64,8 @@ impl Expectation {
             (ExpectationKind::Deliver, DeadlineState::Met | DeadlineState::Late) => "The files have been delivered.",
             (ExpectationKind::Deliver, _) => "The files have not been delivered yet.",
             _ => {
-                let (expected, counted) = (literal(&self.files.in_words()), deadline.files.len());
+                let expected = literal(&self.files.in_words());
+                let counted = deadline.files.len();
                 return format!(
                     "{sentence}\n\nExpected: {expected}\nDeadline: {due}\nCounted: {counted} of {}\n",
                     deadline.needed

@@ -49,7 +49,8 @@ impl Expectations {
 
 /// The results of the account's deadlines from `from_ms` up to, but not including, `until_ms`. A deadline counts once it has passed.
 pub fn deadline_counts(state: &State, account: &AccountName, from_ms: u64, until_ms: u64) -> DeadlineCounts {
-    let (rows, mut sum) = (&state.expectations.results.counts, DeadlineCounts::default());
+    let rows = &state.expectations.results.counts;
+    let mut sum = DeadlineCounts::default();
     // An earlier account with the same name may have left results.
     let from_ms = from_ms.max(state.partners.accounts().get(account).map_or(0, |row| row.created_ms));
     let Some(((first, _), (last, _))) = rows.first().zip(rows.last()).filter(|_| from_ms < until_ms) else {

@@ -94,7 +94,8 @@ pub(crate) fn note_outgoing(
     }
     let deliveries = state.runs.deliveries(event.id, step);
     for (position, path) in (first..u32::MAX).zip(paths) {
-        let (key, progress) = ((event.id, step, position), deliveries.state_of(position));
+        let key = (event.id, step, position);
+        let progress = deliveries.state_of(position);
         // A name that changes during the delivery comes from the site.
         let earlier = state.archive.outgoing.get(&key).filter(|_| progress != DeliveryState::NotDelivered);
         let requested_path = earlier.map(|name| name.requested_path.as_ref().unwrap_or(&name.path));
@@ -245,7 +246,8 @@ fn keep_delivery(state: &mut State, event: &EventRecord, delivery: ArchivedDeliv
     // The run of a removed account must not fill the archive of a later account with that name.
     let is_former = partners::check_same_account(state, &event.account, event.created_ms).is_err();
     let at_ms = if is_former { event.created_ms } else { state.header.clock_ms };
-    let (FileSubject { path, blob, length, sha256, transfer }, account) = (file, event.account.clone());
+    let FileSubject { path, blob, length, sha256, transfer } = file;
+    let account = event.account.clone();
     add(
         state,
         ArchivedFile { account, path, blob, length, sha256, transfer, at_ms, days, kind: ArchivedAs::Sent(delivery) },

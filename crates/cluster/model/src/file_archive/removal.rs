@@ -126,7 +126,8 @@ pub(crate) fn remove_selected(state: &mut State, selection: &ArchiveSelection) -
 
 /// Processes up to `items` items of a job, and returns the remainder.
 pub(crate) fn work_on_removal(state: &mut State, mut job: ArchiveRemoval, items: &mut usize) -> Option<Job> {
-    let (mut visits, mut found) = (*items * VISITS_PER_ITEM, Vec::new());
+    let mut visits = *items * VISITS_PER_ITEM;
+    let mut found = Vec::new();
     let rows = state.archive.range((Bound::Excluded(job.after), Bound::Unbounded));
     for (number, row) in rows.take_while(|(number, _)| **number <= job.last) {
         let is_covered = job.selection.covers(*number, row);

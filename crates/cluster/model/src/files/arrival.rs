@@ -219,7 +219,8 @@ pub fn name_before_numbering(state: &State, transfer: TransferId, file_name: &st
     if let Some(sent_as) = placed.and_then(|receiver| receiver.sent_as.as_ref()) {
         return Some(sent_as.file_name().to_owned());
     }
-    let (stored, sent) = (row.path.file_name(), row.sent_as().file_name());
+    let stored = row.path.file_name();
+    let sent = row.sent_as().file_name();
     if file_name == stored {
         return (stored != sent).then(|| sent.to_owned());
     }

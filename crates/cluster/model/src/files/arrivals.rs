@@ -159,7 +159,8 @@ fn count_for_sender(state: &mut State, arrival: &Arrival<'_>) {
 /// expectations of both sides.
 fn tell_receiver(state: &mut State, arrival: &Arrival<'_>) {
     let Some(receiver) = receiver_of(state, arrival) else { return };
-    let (id, is_held) = (arrival.file.transfer, state.contents.is_held(arrival.file.blob));
+    let id = arrival.file.transfer;
+    let is_held = state.contents.is_held(arrival.file.blob);
     if state.transfers.get(&id).map_or(state.history.is_begun(), |row| row.is_new_receiver(&receiver.account)) {
         // An archive also carries the files of other transfers.
         for id in arrival.run.map_or_else(|| vec![id], |run| transfers::carried_by(state, run.id, id)) {

@@ -43,14 +43,16 @@ impl Footprint {
 
 impl Files {
     pub(crate) fn footprint(&self, account: &AccountName) -> Footprint {
-        let (usage, top) = (self.usage(account), self.tree.top(account));
+        let usage = self.usage(account);
+        let top = self.tree.top(account);
         Footprint { files: usage.files, folders: usage.folders, property_bytes: top.map_or(0, Folder::property_bytes) }
     }
 
     /// Counts the missing parent folders of a place. If a file is in the way, the error is the number of path components after that file.
     pub(super) fn missing_folders(&self, at: &OwnedPath<'_>) -> Result<u64, usize> {
         let Some((folders, _)) = at.path.rsplit_once('/') else { return Ok(0) };
-        let (mut folder, mut names) = (self.tree.top(&at.owner), folders.split('/'));
+        let mut folder = self.tree.top(&at.owner);
+        let mut names = folders.split('/');
         while let Some(name) = names.next() {
             match folder.and_then(|folder| folder.entry(name)) {
                 Some(Entry::Folder(next)) => folder = Some(next),
@@ -108,7 +110,8 @@ pub(super) fn check_extent(
     if !legacy::has_limits(state) {
         return Ok(());
     }
-    let (seen, stored) = (Extent::of(path.as_str()), Extent::of(&state.place(account, path.as_str()).path));
+    let seen = Extent::of(path.as_str());
+    let stored = Extent::of(&state.place(account, path.as_str()).path);
     let new = Extent { bytes: seen.bytes.max(stored.bytes), names: stored.names };
     let old = from.map(|from| Extent::of(&from.path)).unwrap_or_default();
     let fits = |room: Extent| new.fits(room) && below.is_none_or(|folder| folder.fits(new.room_below(room)));

@@ -140,7 +140,8 @@ pub(crate) fn replace(state: &mut State, at: &OwnedPath<'_>, entry: Option<Entry
 /// asks for changes since that second would never see it. The time is at most one second ahead of the clock.
 pub(super) fn dated_after_former(state: &State, at: &OwnedPath<'_>, entry: Entry) -> Entry {
     let (Some(new), Some(old)) = (entry.file(), state.files.entry_at(at).and_then(Entry::file)) else { return entry };
-    let (new_s, old_s) = (new.modified_ms() / 1000, old.modified_ms() / 1000);
+    let new_s = new.modified_ms() / 1000;
+    let old_s = old.modified_ms() / 1000;
     let is_mistakable = (new_s..=new_s + 1).contains(&old_s) && new.client_modified_ms.is_none();
     if !is_mistakable || new.sha256 == old.sha256 || !legacy::has_full_records(state) {
         return entry;
@@ -183,7 +184,8 @@ pub(super) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outco
     let entry = state.stored_entry(account, from.as_str()).cloned();
     let entry = entry.ok_or_else(|| NoSuchFile { path: from.clone() })?;
     check_source(entry.file(), *source_sha256)?;
-    let (old, new) = (state.place(account, from.as_str()), state.place(account, to.as_str()));
+    let old = state.place(account, from.as_str());
+    let new = state.place(account, to.as_str());
     if old == new {
         return Ok(Outcome::Placed { replaced: false });
     }
@@ -235,7 +237,8 @@ pub(super) fn copy_entry(state: &mut State, command: &CopyEntry) -> Result<Outco
         Entry::Folder(folder) if *is_shallow => Entry::Folder(Arc::new(folder.without_entries())),
         whole => whole,
     };
-    let (old, new) = (state.place(account, from.as_str()), state.place(account, to.as_str()));
+    let old = state.place(account, from.as_str());
+    let new = state.place(account, to.as_str());
     let replaced = check_new_place(state, account, to, &old, &new, &entry, *replaces)?;
     check_new_name(state, account, from, to, &entry)?;
     check_extent(state, account, to, entry.folder(), None)?;
@@ -310,7 +313,8 @@ pub(super) fn route_later(state: &mut State, id: TransferId, account: &AccountNa
 /// Completes [`route_later`], if the file still has the name. If the queue is full, the file keeps waiting.
 pub(crate) fn route_renamed(state: &mut State, id: TransferId, account: &AccountName, from: &FilePath, to: &FilePath) {
     let Some(file) = state.file(account, to).filter(|file| file.transfer == id).cloned() else { return };
-    let (owner, now_ms) = (state.owner_of(account, to.as_str()), state.header.clock_ms);
+    let owner = state.owner_of(account, to.as_str());
+    let now_ms = state.header.clock_ms;
     let planned = routes::plan_new_name(state, WayIn::Rename, account, from, to, &file, now_ms);
     if let Ok(routing @ Routing::FinalName { .. }) = planned {
         state.contents.refer_to(file.blob);
@@ -361,7 +365,8 @@ fn check_new_place(
 
 /// Checks that the account that receives the entry has room for it.
 pub(crate) fn check_room_of(state: &State, at: &OwnedPath<'_>, entry: &Entry) -> Result<(), Rejection> {
-    let (account, new) = (&at.owner, entry.usage());
+    let account = &at.owner;
+    let new = entry.usage();
     let former = state.files.entry_at(at).map(Entry::usage).unwrap_or_default();
     let usage = state.files.usage(account).plus(new).minus(former);
     if let Some(limit) = state.quota_bytes(account)

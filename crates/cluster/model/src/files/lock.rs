@@ -143,7 +143,8 @@ impl Files {
         account: &AccountName,
         clock_ms: u64,
     ) -> impl Iterator<Item = (LockToken, &Lock)> {
-        let (first, last) = ((account.clone(), LockToken(0)), (account.clone(), LockToken(u128::MAX)));
+        let first = (account.clone(), LockToken(0));
+        let last = (account.clone(), LockToken(u128::MAX));
         let rows = self.locks.range(first..=last).map(|((_, token), lock)| (*token, lock));
         rows.filter(move |(_, lock)| lock.expires_ms > clock_ms)
     }
@@ -168,7 +169,8 @@ pub(super) fn lock_entry(
         return Err(NoSuchFolder { folder: lock.path.clone() }.into());
     }
     let at = state.place(account, &lock.path);
-    let (account, lock) = (&at.owner, &Lock { path: at.path.into_owned(), ..lock.clone() });
+    let account = &at.owner;
+    let lock = &Lock { path: at.path.into_owned(), ..lock.clone() };
     let excluding = |(other, row): &(LockToken, &Lock)| *other != token && row.excludes(lock);
     if let Some((_, other)) = state.files.own_locks_of(account, state.header.clock_ms).find(excluding) {
         return Err(Locked { path: other.path.clone() }.into());

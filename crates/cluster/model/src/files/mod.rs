@@ -134,7 +134,8 @@ impl Files {
         // An expiry moves only as far as its file's date, so it is rather late than early.
         for (key, expiry) in self.expiries.clone().iter().filter(|(_, row)| by.covers(row.arrived_ms)) {
             self.expiries.remove(key);
-            let (mut key, mut expiry) = (key.clone(), *expiry);
+            let mut key = key.clone();
+            let mut expiry = *expiry;
             let due_after_ms = key.0.saturating_sub(expiry.arrived_ms);
             by.redate(&mut expiry.arrived_ms);
             key.0 = expiry.arrived_ms + due_after_ms;

@@ -132,8 +132,10 @@ mod tests {
 
     #[test]
     fn many_files_with_the_same_name_cost_about_one_probe_each() {
-        let (account, wanted) = (AccountName::parse("a").unwrap(), FilePath::parse("report.csv").unwrap());
-        let (mut taken, probes) = (BTreeSet::new(), Cell::new(0));
+        let account = AccountName::parse("a").unwrap();
+        let wanted = FilePath::parse("report.csv").unwrap();
+        let mut taken = BTreeSet::new();
+        let probes = Cell::new(0);
         for _ in 0..3 {
             let mut numbering = Numbering::default();
             probes.set(0);

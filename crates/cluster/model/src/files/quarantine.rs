@@ -77,7 +77,8 @@ pub(crate) fn scanned(
     let scanner = event.route.steps.iter().find_map(Step::scanner).ok_or(Rejection::ConditionFailed)?;
     // If a blob has several reasons, the first one wins.
     let refused: BTreeMap<_, _> = refused.iter().rev().map(|(blob, reason)| (blob, reason)).collect();
-    let (mut searched, mut renamed) = (Vec::new(), Renamed::new());
+    let mut searched = Vec::new();
+    let mut renamed = Renamed::new();
     for one in runs::files_for_quarantine(state, event, |blob| refused.contains_key(&blob)) {
         match refused.get(&one.file.blob) {
             Some(reason) => searched.extend(put_in_quarantine(state, event, one, scanner.clone(), reason)),
@@ -116,7 +117,8 @@ fn put_in_quarantine(
     scanner: IntegrationName,
     reason: &str,
 ) -> Option<BlobId> {
-    let (blob, has_limits) = (one.file.blob, legacy::has_limits(state));
+    let blob = one.file.blob;
+    let has_limits = legacy::has_limits(state);
     if state.files.quarantine.contains(&blob) {
         return None;
     }
@@ -143,7 +145,8 @@ fn put_in_quarantine(
             drop_file(state, &account, &path);
         }
     }
-    let (transfer, since_ms) = (one.file.transfer, state.header.clock_ms);
+    let transfer = one.file.transfer;
+    let since_ms = state.header.clock_ms;
     state
         .files
         .quarantine
@@ -240,7 +243,8 @@ pub(crate) fn expire_quarantine(state: &mut State) {
         return;
     }
     let retention_ms = state.parameters.number(parameter_names::QUARANTINE_RETENTION, 30 * 86_400).saturating_mul(1000);
-    let (quarantine, clock_ms) = (&state.files.quarantine, state.header.clock_ms);
+    let quarantine = &state.files.quarantine;
+    let clock_ms = state.header.clock_ms;
     let old = quarantine.by_term().take_while(
         |(term, _)| matches!(term, QuarantineTerm::Since(at_ms) if at_ms.saturating_add(retention_ms) <= clock_ms),
     );
@@ -262,7 +266,8 @@ pub(crate) fn expire_quarantine(state: &mut State) {
 }
 
 pub(crate) fn quarantine_late_file(state: &mut State, row: &QuarantinedFile) -> Result<(), Rejection> {
-    let (account, file) = (&row.original.account, &row.original.file);
+    let account = &row.original.account;
+    let file = &row.original.file;
     if !state.partners.accounts().contains(account) {
         return Err(NoSuchAccount { name: account.clone() }.into());
     }

@@ -221,8 +221,12 @@ pub(crate) fn record_file(state: &mut State, command: &FileStored, target: FileT
         growing.note_open_end(state);
     }
     gate::note_guest_file(state, &row);
-    let (replaced, properties) = (former.is_some(), former.and_then(|former| former.properties));
-    let (blob, length, sha256, arrived_ms) = (*blob, *length, *sha256, *now_ms);
+    let replaced = former.is_some();
+    let properties = former.and_then(|former| former.properties);
+    let blob = *blob;
+    let length = *length;
+    let sha256 = *sha256;
+    let arrived_ms = *now_ms;
     let file =
         FileRecord { blob, length, sha256, arrived_ms, transfer, client_modified_ms, fetched_ms: None, properties };
     let not_before_ms = (is_placeholder || is_full_block).then_some(state.header.clock_ms + EMPTY_FILE_DELAY_MS);
@@ -383,7 +387,8 @@ pub(super) fn move_file(
     let exists = state.file(account, to).is_some();
     let event = state.transfers.get(&record.transfer).and_then(|row| row.event);
     let outcome = Outcome::FileStored { transfer: record.transfer, event, replaced: exists };
-    let (old, new) = (state.place(account, from.as_str()), state.place(account, to.as_str()));
+    let old = state.place(account, from.as_str());
+    let new = state.place(account, to.as_str());
     if old == new {
         return Ok(outcome);
     }

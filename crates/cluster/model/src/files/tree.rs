@@ -121,7 +121,8 @@ impl FileTree {
     pub(crate) fn change<R>(&mut self, account: &AccountName, change: impl FnOnce(&mut Folder) -> R) -> R {
         let top = self.tops.get_or_default(account);
         // A new folder has no digest yet.
-        let (usage, digest) = (top.usage(), if is_nothing(top) { 0 } else { top.digest_as(account.as_str()) });
+        let usage = top.usage();
+        let digest = if is_nothing(top) { 0 } else { top.digest_as(account.as_str()) };
         let answer = change(Arc::make_mut(top));
         self.files = self.files + top.usage().files - usage.files;
         self.digest = self.digest.wrapping_sub(digest);

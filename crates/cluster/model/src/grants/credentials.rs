@@ -57,7 +57,8 @@ pub(super) fn give(
 ) -> Result<(), Rejection> {
     let mut grant = state.grants.get(&id).cloned().ok_or(GrantClosed)?;
     let login = grant.purpose.login().cloned().ok_or(GrantClosed)?;
-    let (commands, is_first_use) = (commands_for(state, &mut grant, &login, credential, now_ms)?, grant.uses == 0);
+    let commands = commands_for(state, &mut grant, &login, credential, now_ms)?;
+    let is_first_use = grant.uses == 0;
     let mut next = state.clone();
     // A new password cancels the login's grants. This one is put back afterwards.
     next.grants.remove(id);

@@ -105,7 +105,8 @@ pub(super) fn act(state: &mut State, action: &GuestAction, now_ms: u64) -> Resul
         GuestAction::SendTestFile { grant, session, path, length } => {
             check_guest(state, grant, session)?;
             state.advance_clock(now_ms);
-            let (path, at_ms) = (path.clone(), state.header.clock_ms);
+            let path = path.clone();
+            let at_ms = state.header.clock_ms;
             let file = TestFile { path, length: *length, protocol: Protocol::Https, blob: None, at_ms };
             record_test_file(state, *grant, file);
         }
@@ -133,7 +134,8 @@ fn ask_for_code(state: &mut State, secret_hash: &Sha256, now_ms: u64) -> Result<
     limits.iter().try_for_each(|limit| limit.check(state))?;
     state.advance_clock(now_ms);
     limits.iter().for_each(|limit| limit.count(state));
-    let (number, asked_ms) = (state.next_version(), state.header.clock_ms);
+    let number = state.next_version();
+    let asked_ms = state.header.clock_ms;
     state.grants.update(id, |grant| grant.code = Some(MailedCode { number, hash: None, asked_ms, wrong_tries: 0 }));
     queue_mail(state, &recipient, MailTopic::Code { grant: id, number });
     Ok(Outcome::Done)

@@ -143,7 +143,8 @@ pub(super) fn request_reset(
     let login = state.login_named(name).filter(|login| may_reset(state, login.name())).ok_or(GrantClosed)?;
     let recipient = login.mail().ok_or(GrantClosed)?.to_owned();
     let pause = MailLimit::once("password resets of one login", login.name().as_str(), RESET_PAUSE_MS);
-    let (purpose, maker) = (GrantPurpose::Reset { login: login.name().clone() }, format!("a visitor at {remote}"));
+    let purpose = GrantPurpose::Reset { login: login.name().clone() };
+    let maker = format!("a visitor at {remote}");
     let grant = Grant::new(purpose, login.account.name.clone(), maker, recipient, language.to_owned(), 0);
     pause.check(state)?;
     check_new(state, &grant)?;
@@ -156,7 +157,8 @@ pub(super) fn request_reset(
 /// Call this after a change of an account or of one of its logins. Cancels the invitations and resets of a login that is disabled, has
 /// another address, or has got a new password.
 pub(crate) fn review_logins(state: &mut State, account: &AccountName, new_password_of: Option<&AccountName>) {
-    let (mut gone, mut stale) = (Vec::new(), Vec::new());
+    let mut gone = Vec::new();
+    let mut stale = Vec::new();
     for (id, grant) in state.grants.starting_at(account, Some(AccountName::lowest())) {
         match grant.purpose.login().and_then(|name| state.login(name)) {
             None => gone.push(id),
@@ -191,7 +193,8 @@ pub(crate) fn note_test_file(state: &mut State, transfer: TransferId) {
     };
     let invitation = state.grants.invitation_of(&row.account, row.login().unwrap_or(&row.account));
     let Some((id, _)) = invitation.filter(|(_, grant)| grant.end.is_none()) else { return };
-    let (path, at_ms) = (row.path.clone(), state.header.clock_ms);
+    let path = row.path.clone();
+    let at_ms = state.header.clock_ms;
     let file = TestFile { path, length: row.length, protocol: row.protocol, blob: Some(row.blob), at_ms };
     record_test_file(state, id, file);
 }

@@ -112,7 +112,8 @@ pub(super) fn check_mail(state: &State, to: &str, mails: usize) -> Result<(), Re
 pub(super) fn queue_mail(state: &mut State, to: &str, topic: MailTopic) -> Option<EventId> {
     let data = serde_json::to_string(&ProductMail { to: to.to_owned(), topic }).ok()?;
     let steps = vec![Step::Action { kind: ActionKind::ProductMail, settings: "{}".to_owned() }];
-    let (sender, now_ms) = (AccountName::parse(SENDER).ok()?, state.header.clock_ms);
+    let sender = AccountName::parse(SENDER).ok()?;
+    let now_ms = state.header.clock_ms;
     let node = state.header.servers.first().copied().unwrap_or(NodeId(0));
     queue::queue_mail(state, MAIL, &sender, now_ms, data, Route { steps, ..Route::default() }, node).ok()
 }

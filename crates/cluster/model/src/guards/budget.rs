@@ -95,7 +95,8 @@ impl Guards {
         account: &AccountName,
         added: u64,
     ) -> Option<&'static str> {
-        let (own, all) = (self.entries_of_accounts.get(account).copied().unwrap_or(0), self.usage());
+        let own = self.entries_of_accounts.get(account).copied().unwrap_or(0);
+        let all = self.usage();
         match added {
             0 => None,
             _ if own + added > budget.account => Some(parameter_names::MAX_GUARD_ENTRIES_PER_ACCOUNT),
@@ -152,7 +153,8 @@ fn expire_rows<K: Ord + Clone + Hash, V: IndexedRow<Term = u64>>(
 }
 
 pub(crate) fn guard_violation(state: &State) -> Option<String> {
-    let (own, mut rebuilt) = (&state.guards, state.guards.clone());
+    let own = &state.guards;
+    let mut rebuilt = state.guards.clone();
     rebuilt.rebuild_indexes();
     let rules = [
         (own.by_fingerprint == rebuilt.by_fingerprint, "a fingerprint is not indexed"),

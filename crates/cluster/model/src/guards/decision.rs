@@ -53,7 +53,8 @@ impl<'a> Judgement<'a> {
         if check.beginnings.iter().any(|(position, _)| *position as usize >= files.len()) {
             return None;
         }
-        let (memory, mut series) = (check.memory_of(&event.account), BTreeMap::new());
+        let memory = check.memory_of(&event.account);
+        let mut series = BTreeMap::new();
         for name in check.files.iter().filter_map(|file| file.series.as_deref()) {
             series.entry(name).or_insert_with(|| {
                 let stored = state.guards.series.get(&SeriesKey { memory: memory.clone(), name: name.to_owned() });
@@ -167,7 +168,10 @@ impl<'a> Judgement<'a> {
     }
 
     fn into_verdict(mut self) -> Verdict {
-        let (state, event, check, files) = (self.state, self.event, self.check, self.files);
+        let state = self.state;
+        let event = self.event;
+        let check = self.check;
+        let files = self.files;
         for index in 0..files.len() {
             self.find_duplicates(index);
             self.find_import(index);
@@ -220,7 +224,8 @@ impl<'a> Judgement<'a> {
                 "the memory of guards is full, so this run's files are not remembered, and a repetition could pass: raise {parameter}"
             );
             reasons.insert(0, reason);
-            (files, series) = (Vec::new(), Vec::new());
+            files = Vec::new();
+            series = Vec::new();
         }
         Verdict { reasons, earlier_transfer, twins, duplicates, lookalikes, files, series, is_postponed: false }
     }
@@ -255,7 +260,8 @@ pub(crate) fn joined(reasons: &[String]) -> String {
 
 /// Remembers the run's files, and holds the run if there is a reason. The caller ends the step.
 pub(crate) fn decide(state: &mut State, event: &EventRecord, step: u32, check: &GuardCheck) -> Result<(), Rejection> {
-    let (files, now_ms) = (state.runs.work_files(event), state.clock_ms());
+    let files = state.runs.work_files(event);
+    let now_ms = state.clock_ms();
     if super::exact::is_outdated(state, event, check, &files) {
         return Err(Rejection::ConditionFailed);
     }

@@ -27,7 +27,8 @@ pub(super) struct EarlierFiles {
 
 impl Judgement<'_> {
     pub(super) fn find_duplicates(&mut self, index: usize) {
-        let (check, files) = (self.check, self.files);
+        let check = self.check;
+        let files = self.files;
         let file = &files[index].file;
         let name = check.compares_names.then(|| comparable(file.path.file_name()));
         let id = check.files[index].id.as_deref();

@@ -81,7 +81,8 @@ impl Sequence {
     /// In a cycle, the nearest position that has the number. `None` if the sequence has no such number.
     pub(super) fn position_of(&self, number: u64) -> Option<u64> {
         let Some((first, last)) = self.cycle else { return (number <= NumberRange::NUMBER_MAX).then(|| number + 1) };
-        let (length, reached) = (last - first + 1, self.reached());
+        let length = last - first + 1;
+        let reached = self.reached();
         let offset = (first..=last).contains(&number).then(|| number - first)?;
         let ahead = (offset + length - reached % length) % length;
         if ahead <= length / 2 { reached.checked_add(ahead) } else { reached.checked_sub(length - ahead) }

@@ -86,7 +86,8 @@ pub fn is_erasure_finished(state: &State, row: &RecordErasure) -> bool {
 /// Whether downloads of a transfer's file may have been erased with the records of another account: a receiver, or any account if the
 /// file may have been in a shared folder.
 pub fn may_lack_erased_downloads(state: &State, row: &transfers::Transfer) -> bool {
-    let (history, receivers) = (&state.history, row.receivers());
+    let history = &state.history;
+    let receivers = row.receivers();
     let mut owners = receivers.iter().map(|receiver| &receiver.account).chain([&row.account]);
     receivers.iter().any(|receiver| history.is_erased_at(&receiver.account, receiver.at_ms))
         || (history.erasures.values().any(|erasure| erasure.until_ms >= row.stored_ms)
@@ -101,7 +102,8 @@ pub(super) fn erase_records(
 ) -> Result<Outcome, Rejection> {
     super::retention::begin(state, now_ms)?;
     state.advance_clock(now_ms);
-    let (requested_ms, position) = (state.header.clock_ms, state.tracking.feed_position());
+    let requested_ms = state.header.clock_ms;
+    let position = state.tracking.feed_position();
     let former = state.history.erasures.get(account).cloned();
     let until_ms = before_ms.map_or(requested_ms, |before_ms| before_ms.saturating_sub(1).min(requested_ms));
     let until_ms = until_ms.max(former.as_ref().map_or(0, |row| row.until_ms));
@@ -109,7 +111,8 @@ pub(super) fn erase_records(
     let number = history.last_erasure() + 1;
     history.heads.update(&(), |head| (head.last_erasure, head.erased_position) = (number, position));
     let last = |stream: Stream| if stream == Stream::Feed { position } else { history.stream_head(stream).last };
-    let (sequences, stage) = (Stream::ALL.map(last), ErasureStage::Transfers(0));
+    let sequences = Stream::ALL.map(last);
+    let stage = ErasureStage::Transfers(0);
     let row = RecordErasure { number, until_ms, requested_ms, kept: 0, stage, sequences };
     history.erasures.insert(account.clone(), row);
     if let Some(former) = former {
@@ -125,7 +128,8 @@ pub(super) fn erase_records(
 
 /// Whether only the disks still have the erased records.
 fn has_left_segments(state: &State, row: &RecordErasure) -> bool {
-    let (history, feed) = (&state.history, state.tracking.feed());
+    let history = &state.history;
+    let feed = state.tracking.feed();
     let is_clear = |stream: Stream| {
         let sequence = row.sequences[stream as usize];
         history.numbered_unwritten(stream).next().is_none_or(|(oldest, _)| oldest > sequence)

@@ -78,7 +78,8 @@ impl HistoryTables {
 }
 
 fn check_range(state: &State, change: &SegmentChange) -> Result<(), Rejection> {
-    let (history, SegmentChange { stream, first, last, replaced, .. }) = (&state.history, change);
+    let history = &state.history;
+    let SegmentChange { stream, first, last, replaced, .. } = change;
     let fits = if replaced.is_empty() {
         let oldest = history.numbered_unwritten(*stream).next().map_or(u64::MAX, |(sequence, _)| sequence);
         let newest =
@@ -167,7 +168,8 @@ pub(super) fn note_segment(
     let mut row = history.take_segment(contents).ok_or(NoSuchBlob)?;
     match finding {
         SegmentFinding::Sound { erasure } => {
-            (row.erasure, row.damage) = (row.erasure.max(history.last_erasure().min(*erasure)), None);
+            row.erasure = row.erasure.max(history.last_erasure().min(*erasure));
+            row.damage = None;
         }
         SegmentFinding::Damaged(reason) => row.damage = Some(shortened(reason.clone())),
     }

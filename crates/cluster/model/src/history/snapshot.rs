@@ -35,7 +35,8 @@ impl HistoryTables {
 }
 
 pub(crate) fn history_violation(state: &State) -> Option<String> {
-    let (history, expected) = (&state.history, state.history.indexed());
+    let history = &state.history;
+    let expected = state.history.indexed();
     let is_in_order = |stream: Stream| {
         let written = history.written(stream);
         history.segments(stream).zip(history.segments(stream).skip(1)).all(|(one, next)| one.last < next.first)

@@ -78,7 +78,8 @@ pub fn backlog(state: &State) -> Backlog {
 }
 
 pub fn backlog_of(state: &State, stream: Stream) -> Backlog {
-    let (history, limit) = (&state.history, unwritten_max(state, stream));
+    let history = &state.history;
+    let limit = unwritten_max(state, stream);
     if stream == Stream::Feed && history.is_begun() {
         let records = state.tracking.feed_position().saturating_sub(history.written(stream));
         return Backlog { records: records.min(state.tracking.feed().len() as u64), since_ms: None, limit };
@@ -160,11 +161,14 @@ impl HistoryTables {
         let ongoing = newest.filter(|(_, row)| row.cause == LossCause::Overflow && row.last >= written);
         if let Some(key) = ongoing.map(|(key, _)| *key) {
             self.losses.update(&key, |row| {
-                (row.records, row.last) = (row.records + 1, row.last.max(sequence));
-                (row.oldest_ms, row.newest_ms) = (row.oldest_ms.min(oldest_ms), row.newest_ms.max(newest_ms));
+                row.records += 1;
+                row.last = row.last.max(sequence);
+                row.oldest_ms = row.oldest_ms.min(oldest_ms);
+                row.newest_ms = row.newest_ms.max(newest_ms);
             });
         } else {
-            let (first, last) = (sequence, sequence);
+            let first = sequence;
+            let last = sequence;
             let loss = LostRecords { records: 1, oldest_ms, newest_ms, first, last, cause: LossCause::Overflow };
             self.add_loss(stream, loss);
         }
@@ -188,7 +192,8 @@ pub(crate) fn keep(state: &mut State, record: Record) {
     if record.touched_ms() < expired_before_ms(state, stream) {
         return note_expiry(&mut state.history, stream, record.touched_ms() + 1);
     }
-    let (limit, since_ms) = (unwritten_max(state, stream), state.header.clock_ms);
+    let limit = unwritten_max(state, stream);
+    let since_ms = state.header.clock_ms;
     let history = &mut state.history;
     if let Record::Transfer(row) = &record
         && let Some(earlier) = history.unwritten_transfers.get(&row.id).copied()
@@ -227,8 +232,11 @@ pub(crate) fn keep_transfer(state: &mut State, row: Arc<Transfer>) {
 pub(crate) fn keep_as2(state: &mut State, transfer: TransferId, mut detail: As2Detail) {
     let Some(row) = state.transfers.get(&transfer) else { return };
     if let As2Detail::Dispatch(_, message) = &mut detail {
-        (message.transfers, message.envelope) = (vec![transfer], None);
+        message.transfers = vec![transfer];
+        message.envelope = None;
     }
-    let (account, at_ms, touched_ms) = (row.account.clone(), row.stored_ms, row.touched_ms());
+    let account = row.account.clone();
+    let at_ms = row.stored_ms;
+    let touched_ms = row.touched_ms();
     keep(state, Record::As2(Arc::new(As2Record { transfer, account, at_ms, touched_ms, detail })));
 }

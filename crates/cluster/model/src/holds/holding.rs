@@ -47,7 +47,8 @@ pub(crate) fn await_decision(state: &mut State, id: EventId) -> bool {
     let Some(hold) = state.runs.hold(id).cloned() else { return false };
     state.queue.set_event_state(id, |event| {
         event.forget_site_wait();
-        (event.next_step, event.state) = (hold.continues_at, EventState::Held { since_ms: hold.since_ms });
+        event.next_step = hold.continues_at;
+        event.state = EventState::Held { since_ms: hold.since_ms };
     });
     if let Some(event) = state.queue.events().get(&id).cloned() {
         crate::gate::note_visible_hold(state, &event);

@@ -37,7 +37,8 @@ pub(crate) fn queue_hold_mail(state: &mut State, event: &EventRecord, held_at: u
     }
     let data = AnnouncedHold { event: event.id, attempt: event.attempt };
     let data = serde_json::to_string(&data).map_err(FailureText::of)?;
-    let (route, now_ms) = (Route { steps, ..Route::default() }, state.header.clock_ms);
+    let route = Route { steps, ..Route::default() };
+    let now_ms = state.header.clock_ms;
     queue::queue_mail(state, MAIL, &event.account, now_ms, data, route, event.origin).map(drop)
 }
 

@@ -24,7 +24,9 @@ impl IndexedRow for UsedAssertion {
 
 /// The log's time decides, because a node with a slow clock would accept an assertion that is already forgotten.
 pub(super) fn use_assertion(state: &mut State, digest: &str, expires_ms: u64) -> Result<Outcome, Rejection> {
-    let (now_ms, digest, used) = (state.header.clock_ms, digest.to_owned(), &mut state.integrations.used_assertions);
+    let now_ms = state.header.clock_ms;
+    let digest = digest.to_owned();
+    let used = &mut state.integrations.used_assertions;
     let is_full = used.len() >= ASSERTIONS_MAX && used.by_term().next().is_some_and(|(first_ms, _)| *first_ms > now_ms);
     if expires_ms <= now_ms || used.contains(&digest) || is_full {
         return Err(Rejection::ConditionFailed);

@@ -271,7 +271,8 @@ pub(super) fn note_site(
         }
         SiteNews::Failed { reason } => row.failure = failure(reason),
         SiteNews::LoginRejected { reason } => {
-            (row.failure, row.rejected_ms) = (failure(reason), at_ms);
+            row.failure = failure(reason);
+            row.rejected_ms = at_ms;
             row.rejected_logins = row.rejected_logins.saturating_add(1);
         }
     }

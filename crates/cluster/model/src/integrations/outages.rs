@@ -195,7 +195,8 @@ pub(super) fn pause_site(
     let at_ms = state.header.clock_ms;
     state.integrations.change_site(name, |row| match (row.pause.take(), reason) {
         (former, Some(reason)) => {
-            let (by, reason) = (by.to_owned(), shortened_to(reason.to_owned(), REASON_BYTES_MAX));
+            let by = by.to_owned();
+            let reason = shortened_to(reason.to_owned(), REASON_BYTES_MAX);
             row.pause = Some(SitePause { by, reason, since_ms: former.map_or(at_ms, |pause| pause.since_ms) });
         }
         (Some(_), None) => {
@@ -219,7 +220,8 @@ pub(super) fn note_outage(state: &mut State, name: &IntegrationName, news: &Outa
             }
         }),
         OutageNews::RefusalReported { number } => state.integrations.change_outage(name, *number, |outage| {
-            (outage.is_reported, outage.is_refusal_reported) = (true, true);
+            outage.is_reported = true;
+            outage.is_refusal_reported = true;
         }),
         OutageNews::LoginUnanswered => state.integrations.change_site(name, |row| {
             row.unanswered_logins = row.rejected_logins.min(row.unanswered_logins + 1);
@@ -229,7 +231,8 @@ pub(super) fn note_outage(state: &mut State, name: &IntegrationName, news: &Outa
             release(state, name, &[*event]);
             state.integrations.change_site(name, |row| {
                 if let Some(outage) = row.outage.as_mut().filter(|outage| outage.ended_ms.is_none()) {
-                    (outage.probe, outage.probed_ms) = (Some(*event), at_ms);
+                    outage.probe = Some(*event);
+                    outage.probed_ms = at_ms;
                 }
             });
         }

@@ -75,7 +75,8 @@ pub(crate) fn audit_text(state: &State, command: &Command) -> Option<String> {
             let row = state.routes.shared_routes().get(kind)?;
             let groups: Vec<_> = row.groups.keys().map(GroupName::as_str).collect();
             let accounts: Vec<_> = row.accounts.keys().map(AccountName::as_str).collect();
-            let (version, steps) = (row.route.version, steps(&row.route.steps));
+            let version = row.route.version;
+            let steps = steps(&row.route.steps);
             Some(format!(
                 "version {version}, groups [{}]: {steps}; accounts [{}]",
                 groups.join(" "),

@@ -76,7 +76,8 @@ impl HasOldForm for Account {
 
     fn to_old_lossy(&self) -> OldAccount {
         let Self { enabled, quota_bytes, quota_files, created_ms, version, .. } = *self;
-        let (name, password_hash) = (self.name.clone(), self.password.to_old_lossy());
+        let name = self.name.clone();
+        let password_hash = self.password.to_old_lossy();
         let row = OldAccountRow { name, password_hash, enabled, quota_bytes, quota_files, created_ms, version };
         OldAccount { row, settings: self.settings.clone() }
     }
@@ -150,7 +151,8 @@ impl HasOldForm for Administrator {
             Some(hash) => (false, hash.to_owned()),
             None => (true, password_hash),
         };
-        let (password, password_record) = (Password::from_old(hash), PasswordRecord::default());
+        let password = Password::from_old(hash);
+        let password_record = PasswordRecord::default();
         let sharing = Sharing::default();
         Self {
             name,

@@ -99,7 +99,8 @@ pub(crate) fn unrecorded_formats(state: &State) -> Release {
 fn begin_quoting(state: &State, now_ms: u64) -> Command {
     // Finished events are never retried, so only events that are still in the state can have been sent with an unquoted key.
     let first = state.queue.events().last().map_or(0, |last| last.id.0 + 1);
-    let (name, value) = (QUOTED_KEYS_FROM.to_owned(), Some(first.to_string()));
+    let name = QUOTED_KEYS_FROM.to_owned();
+    let value = Some(first.to_string());
     // The parameter must not exist yet, so if two primaries propose this, only one succeeds.
     let change = ParameterChange { name, node: None, value, expected_version: Some(0) };
     Command::set_parameter(change, AUTHOR.to_owned(), now_ms)

@@ -29,7 +29,8 @@ pub fn check_open(state: &State, account: &AccountName, maker: &LinkMaker, now_m
     if !is_enabled(state) {
         return Err(LinkRefusal::Off);
     }
-    let (row, settings) = (state.partners.accounts().get(account), state.settings_of(account));
+    let row = state.partners.accounts().get(account);
+    let settings = state.settings_of(account);
     let is_ahead = |end_ms: Option<u64>| end_ms.is_none_or(|end_ms| now_ms < end_ms);
     if !row.is_some_and(|row| row.enabled && !row.password.is_gone()) || !is_ahead(settings.expires_ms()) {
         return Err(LinkRefusal::AccountClosed { account: account.clone() });

@@ -26,7 +26,8 @@ impl LinkedFile {
         self.sent.retain(|(from, until)| {
             let is_apart = *until < start || end < *from;
             if !is_apart {
-                (start, end) = (start.min(*from), end.max(*until));
+                start = start.min(*from);
+                end = end.max(*until);
             }
             is_apart
         });

@@ -110,7 +110,9 @@ impl NewLink {
                 if !folder.is_empty() && !state.folder_exists(&self.account, folder) {
                     return Err(LinkRefusal::Folder);
                 }
-                let (folder, files_max, bytes_max) = (subfolder(folder, u64::MAX)?, *files_max, *bytes_max);
+                let folder = subfolder(folder, u64::MAX)?;
+                let files_max = *files_max;
+                let bytes_max = *bytes_max;
                 LinkSubject::Request(FileRequest {
                     folder,
                     files_max,
@@ -144,7 +146,9 @@ pub(crate) fn add_link(state: &mut State, new: &NewLink) -> Result<Outcome, Reje
     terms.check(state)?;
     let link = new.link(state)?;
     let kept: Vec<_> = link.kept_contents().collect();
-    let (maker, recipient, language) = (new.maker_in_words(), new.recipient.clone(), terms.language.clone());
+    let maker = new.maker_in_words();
+    let recipient = new.recipient.clone();
+    let language = terms.language.clone();
     let expires_ms = now_ms.saturating_add(terms.lifetime_ms);
     let mut grant = Grant::new(GrantPurpose::Link(link), account.clone(), maker, recipient, language, expires_ms);
     grant.uses_max = Some(terms.uses_max);

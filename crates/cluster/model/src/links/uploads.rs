@@ -60,7 +60,8 @@ pub(crate) fn note_requested_file(state: &mut State, row: &Transfer) {
     if row.protocol != Protocol::Link {
         return;
     }
-    let (folder, is_rejected) = (row.path.folders().last(), has_failed_scan(row));
+    let folder = row.path.folders().last();
+    let is_rejected = has_failed_scan(row);
     let is_outdated = |grant: &Grant| {
         let request = grant.link().and_then(|link| link.request()).filter(|one| Some(one.folder.as_str()) == folder);
         request.is_some_and(|request| request.rejected.contains(&row.id) != is_rejected)

@@ -77,7 +77,8 @@ pub(super) fn begin_hand_over(state: &mut State, reserve: NodeId, now_ms: u64) -
         return Err(RotationUnderWay { started_ms: row.started_ms }.into());
     }
     state.advance_clock(now_ms);
-    let (number, started_ms) = (state.next_version(), state.header.clock_ms);
+    let number = state.next_version();
+    let started_ms = state.header.clock_ms;
     state.members.hand_overs.insert((), HandOver { reserve, number, started_ms, phase: HandOverPhase::Draining });
     Ok(Outcome::Done)
 }

@@ -54,7 +54,8 @@ impl Members {
     /// reserves are no part of it.
     pub(crate) fn check_quorum_without(&self, member: &Member) -> Result<(), Rejection> {
         let others = || self.rows.values().filter(|other| other.id != member.id && !other.is_reserve());
-        let (members, up) = (others().count(), others().filter(|other| other.is_up()).count());
+        let members = others().count();
+        let up = others().filter(|other| other.is_up()).count();
         if member.is_up() && !member.is_reserve() && up * 2 <= members {
             return Err(WouldLoseQuorum { node: member.id, up: up as u64, members: members as u64 }.into());
         }

@@ -84,7 +84,9 @@ pub(crate) fn drop_member(state: &mut State, node: NodeId) {
 /// Turns a reserve into a full member that has yet to start.
 pub(crate) fn make_only_server(state: &mut State, node: NodeId, now_ms: u64) {
     state.members.rows.update(&node, |member| {
-        (member.role, member.session, member.changed_ms) = (MemberRole::Full, None, now_ms);
+        member.role = MemberRole::Full;
+        member.session = None;
+        member.changed_ms = now_ms;
         member.leaving = None;
     });
     state.header.servers = vec![node];

@@ -198,7 +198,10 @@ pub(super) fn begin_import(
     state.advance_clock(now_ms);
     for (account, folder) in sources {
         record_rest_of_import(state, account);
-        let (by, site, folder, began_ms) = (by.to_owned(), site.cloned(), folder.clone(), state.header.clock_ms);
+        let by = by.to_owned();
+        let site = site.cloned();
+        let folder = folder.clone();
+        let began_ms = state.header.clock_ms;
         let last = state.migration.imports.get(account).and_then(|row| row.last.clone());
         let list = lists.get(account).cloned().map(Arc::new);
         let is_fully_recorded = state.formats().has(crate::Feature::OutsideServers)

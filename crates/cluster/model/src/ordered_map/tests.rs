@@ -72,7 +72,8 @@ proptest! {
         end in bound(),
         taken in prop::collection::vec(any::<bool>(), 0..60),
     ) {
-        let (mut map, mut model) = (SmallMap::default(), BTreeMap::new());
+        let mut map = SmallMap::default();
+        let mut model = BTreeMap::new();
         let mut kept = Vec::new();
         for (number, (change, value)) in changes.into_iter().enumerate() {
             if number % 50 == 0 {

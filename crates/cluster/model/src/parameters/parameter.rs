@@ -42,13 +42,15 @@ pub struct ParameterVersion {
 impl Parameters {
     fn put(&mut self, change: &ParameterChange, version: u64, changed_by: &str, now_ms: u64) {
         if let Some(start) = start_parameter_of(&change.name).filter(|_| self.number(&change.name, 0) == 0) {
-            let (value, changed_by) = (now_ms.to_string(), changed_by.to_owned());
+            let value = now_ms.to_string();
+            let changed_by = changed_by.to_owned();
             self.rows.insert((start.to_owned(), None), Parameter { value, version, changed_by, changed_ms: now_ms });
         }
         let key = (change.name.clone(), change.node);
         match &change.value {
             Some(value) => {
-                let (value, changed_by) = (value.clone(), changed_by.to_owned());
+                let value = value.clone();
+                let changed_by = changed_by.to_owned();
                 self.rows.insert(key, Parameter { value, version, changed_by, changed_ms: now_ms });
             }
             None => {

@@ -98,7 +98,8 @@ impl fmt::Display for RestorePoint {
             None if self.is_in_place => "/1".to_owned(),
             None => String::new(),
         };
-        let (transfer, audit) = (last_transfer.0, last_audit.0);
+        let transfer = last_transfer.0;
+        let audit = last_audit.0;
         write!(formatter, "{cluster:032x}/{feed_position}/{transfer}/{last_activity}/{audit}/{restored_ms}{place}")
     }
 }

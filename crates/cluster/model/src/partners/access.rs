@@ -65,7 +65,8 @@ impl Reasons {
 impl Login<'_> {
     /// Why a login cannot be used now, even with the right password. Only for administrators: the client must not learn the reason.
     pub fn denial_reason(self, client: Client, now_ms: u64) -> Option<&'static str> {
-        let ([of_account, own], [for_account, for_login]) = (self.limits(), &REASONS);
+        let [of_account, own] = self.limits();
+        let [for_account, for_login] = &REASONS;
         if !self.account.enabled {
             Some(for_account.disabled)
         } else if self.account.password.is_gone() {

@@ -92,7 +92,8 @@ pub(crate) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
     {
         FollowUpEffect::EndSessions(name.clone()).request(state);
     }
-    let (version, owner) = (account.version, account.owner().clone());
+    let version = account.version;
+    let owner = account.owner().clone();
     let has_new_password = !command.is_same_password && old.is_some_and(|old| old.password != account.password);
     let address = address_of(state, name);
     insert_account(state, account);

@@ -36,7 +36,8 @@ fn create_account(state: &mut State, account: &NewAccount, now_ms: u64) -> Resul
     let settings = changed_account_settings(state, &[], &settings)?;
     state.partners.check_aliases(&name, &settings)?;
     let password = password_unless_keys_only(state, password_hash.map(Password::Hash), &settings)?;
-    let (created_ms, version) = (state.header.clock_ms, state.next_version());
+    let created_ms = state.header.clock_ms;
+    let version = state.next_version();
     let password_record = administrators::partner_password_policy(state).record(None, &password, now_ms);
     let row = Account {
         name: name.clone(),

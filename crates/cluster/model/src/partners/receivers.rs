@@ -76,7 +76,8 @@ fn variable_hash(group: Option<&GroupName>, entry: &str) -> u64 {
 impl Account {
     /// A hash for each key that finds the account, in each of its groups and in the whole cluster. Vacancies are stored under these hashes.
     pub(super) fn receiver_hashes(&self) -> BTreeSet<u64> {
-        let (own, mut hashes) = (AccountSettings::own(&self.settings), BTreeSet::new());
+        let own = AccountSettings::own(&self.settings);
+        let mut hashes = BTreeSet::new();
         for group in own.groups().iter().map(Some).chain([None]) {
             hashes.insert(name_hash(group, &folded(&self.name)));
             hashes.extend(own.variables().iter().map(|entry| variable_hash(group, entry)));

@@ -27,7 +27,8 @@ pub struct RememberedKey {
 
 impl Queue {
     pub(super) fn remember(&mut self, account: &AccountName, key: &EventKey, event: EventId, now_ms: u64) {
-        let (key, at_ms) = ((account.clone(), key.clone()), now_ms);
+        let key = (account.clone(), key.clone());
+        let at_ms = now_ms;
         if let Some(old) = self.idempotency_keys.get(&key) {
             self.keys_by_age.remove(&old.event);
         }
@@ -81,7 +82,8 @@ impl Parameters {
 
 /// How long the keys of `count` more events will be remembered at the current event rate.
 pub fn remembers_keys_for_ms(state: &State, count: usize) -> u64 {
-    let (limit, window_ms) = (state.parameters.deduplication_keys_max(), state.parameters.deduplication_window_ms());
+    let limit = state.parameters.deduplication_keys_max();
+    let window_ms = state.parameters.deduplication_window_ms();
     if count > limit {
         return 0;
     }
@@ -110,7 +112,8 @@ pub(crate) fn forget_keys(state: &mut State) {
     let now_ms = state.certain_clock_ms();
     for _ in 0..FORGOTTEN_MAX {
         let Some((event, key)) = state.queue.keys_by_age.first() else { return };
-        let (event, key) = (*event, key.clone());
+        let event = *event;
+        let key = key.clone();
         let is_old =
             state.queue.idempotency_keys.get(&key).is_none_or(|row| row.at_ms.saturating_add(window_ms) <= now_ms);
         if !is_old && state.queue.idempotency_keys.len() <= limit {

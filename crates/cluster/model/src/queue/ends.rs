@@ -213,7 +213,8 @@ pub(super) fn finish_plain_events(state: &mut State, run: Option<Run>, node: Nod
 }
 
 fn end_transfer(state: &mut State, event: &EventRecord, transfer_state: TransferState, failure: Option<&str>) {
-    let (failure, at_ms) = (failure.map(str::to_owned), state.header.clock_ms);
+    let failure = failure.map(str::to_owned);
+    let at_ms = state.header.clock_ms;
     transfers::note_own_run(state, event, OwnRunChange::Ended { state: transfer_state, failure, at_ms });
 }
 

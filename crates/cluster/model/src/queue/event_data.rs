@@ -24,7 +24,8 @@ impl Queue {
         let mut kept = self.journal.after(after).map(|entry| (entry.id, Some(&entry.data))).peekable();
         std::iter::from_fn(move || {
             let first = queued.peek().into_iter().chain(kept.peek()).map(|(id, _)| *id).min()?;
-            let (event, entry) = (queued.next_if(|(id, _)| *id == first), kept.next_if(|(id, _)| *id == first));
+            let event = queued.next_if(|(id, _)| *id == first);
+            let entry = kept.next_if(|(id, _)| *id == first);
             event.or(entry)
         })
     }

@@ -192,7 +192,8 @@ impl Journal {
 
     /// Drops up to `at_once` of the oldest entries that exceed the limits, and returns the id of the last one dropped.
     pub(crate) fn trim(&mut self, entries_max: usize, bytes_max: u64, at_once: usize) -> Option<EventId> {
-        let (mut length, mut bytes) = (self.entries.len(), self.bytes);
+        let mut length = self.entries.len();
+        let mut bytes = self.bytes;
         let is_surplus = |entry: &&JournalEntry| {
             let is_surplus = length > entries_max || bytes > bytes_max;
             length -= 1;

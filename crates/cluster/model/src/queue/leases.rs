@@ -158,7 +158,8 @@ pub(crate) fn publish_file(state: &mut State, command: &PublishFile) -> Result<O
         }
         _ => false,
     };
-    let (first, steps) = (row.next_step, row.route.steps.iter().skip(row.next_step as usize));
+    let first = row.next_step;
+    let steps = row.route.steps.iter().skip(row.next_step as usize);
     let step = (first + 1..).zip(steps).find(|(_, step)| is_this(step));
     let next_step = step.map(|(next, _)| next);
     let replaces = matches!(step, Some((_, Step::Publish { replaces: true, .. })))

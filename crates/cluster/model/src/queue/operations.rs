@@ -42,7 +42,8 @@ pub(crate) fn change_events(
         EventAction::Retry { steps: Some(steps) } => Some(only_for_these(steps)),
         _ => None,
     };
-    let (mut changed, mut refused) = (0, Vec::new());
+    let mut changed = 0;
+    let mut refused = Vec::new();
     let mut ended_files = 0;
     let is_delivery = |id: &EventId| state.queue.events.get(id).is_some_and(|event| event.delivery().is_some());
     let deliveries: Vec<bool> = events.iter().map(is_delivery).collect();

@@ -183,7 +183,8 @@ fn publish_one(
             Some((EventEnd::Completed, clock_ms))
         }
     };
-    let (header, data) = (to.journal.clone(), new.data.clone());
+    let header = to.journal.clone();
+    let data = new.data.clone();
     arriving.entries.push(JournalEntry { id, header, data, published_ms: clock_ms, ended });
     Ok(Publication::New(id))
 }

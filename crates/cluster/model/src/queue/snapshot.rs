@@ -53,7 +53,9 @@ pub(crate) const IDEMPOTENCY_KEYS: Part = Part {
 fn write_events(state: &State, writer: &mut Writer<'_, '_>) -> Result<(), SnapshotError> {
     // Equal routes get the same number, so that equal states have equal snapshots. The lookup by address avoids comparing routes for
     // every event.
-    let (mut routes, mut by_value, mut by_address) = (Vec::new(), HashMap::<&Route, u64>::new(), HashMap::new());
+    let mut routes = Vec::new();
+    let mut by_value = HashMap::<&Route, u64>::new();
+    let mut by_address = HashMap::new();
     for event in state.queue.events.values() {
         by_address.entry(Arc::as_ptr(&event.route)).or_insert_with(|| {
             *by_value.entry(&event.route).or_insert_with(|| {
@@ -134,7 +136,8 @@ fn write_journal(state: &State, writer: &mut Writer<'_, '_>) -> Result<(), Snaps
 }
 
 fn read_journal(state: &mut State, reader: &mut Reader<'_, '_>) -> Result<(), SnapshotError> {
-    let (mut headers, mut entries) = (Interner::default(), Vec::new());
+    let mut headers = Interner::default();
+    let mut entries = Vec::new();
     for _ in 0..reader.count()? {
         let mut entry: JournalEntry = reader.row()?;
         headers.share(&mut entry.header);

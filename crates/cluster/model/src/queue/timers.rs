@@ -33,7 +33,8 @@ fn end_old_leases(state: &mut State) {
         return;
     }
     let clock_ms = state.header.clock_ms;
-    let (mut ended, mut next_check_ms) = (Vec::new(), u64::MAX);
+    let mut ended = Vec::new();
+    let mut next_check_ms = u64::MAX;
     for id in state.queue.index.leased.ids() {
         let Some(EventState::Leased(lease)) = state.queue.events.get(&id).map(|event| &event.state) else { continue };
         if lease.expires_ms <= clock_ms && ended.len() < DUE_MAX {

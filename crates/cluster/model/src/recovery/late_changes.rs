@@ -31,7 +31,8 @@ const EXPIRED_PER_TICK: usize = 256;
 
 pub(super) fn stage_late_contents(state: &mut State, command: &StageLateContents) -> Result<Outcome, Rejection> {
     let StageLateContents { contents, length, sha256, encrypted, .. } = *command;
-    let (known, from) = (state.contents.clear_digest(contents), state.contents.blob_of(contents));
+    let known = state.contents.clear_digest(contents);
+    let from = state.contents.blob_of(contents);
     if known.is_some_and(|known| known != (length, sha256)) || (known.is_none() && state.contents.contains(&contents)) {
         return Err(BlobTaken { blob: contents }.into());
     }
@@ -238,7 +239,8 @@ fn place_late_file(state: &mut State, placed: &PlacedFile) -> Result<(), Rejecti
 }
 
 fn log_late_transfer(state: &mut State, origin: &LateOrigin, transfer: &LateTransfer) -> Result<(), Rejection> {
-    let (mut row, id) = (transfer.row.clone(), transfer.row.id);
+    let mut row = transfer.row.clone();
+    let id = transfer.row.id;
     transfers::return_to_log(state, id);
     let known = state.transfers.get(&id).cloned();
     let is_same = |known: &Transfer| {
@@ -289,8 +291,8 @@ fn settle_late_transfer(state: &mut State, id: TransferId) -> Result<(), Rejecti
     if event.is_some_and(|event| event.file().is_none_or(|file| file.transfer != id)) {
         return Err(Rejection::ConditionFailed);
     }
-    let (is_open, now_ms) =
-        (event.is_some_and(|event| !matches!(event.state, EventState::Dead { .. })), state.header.clock_ms);
+    let is_open = event.is_some_and(|event| !matches!(event.state, EventState::Dead { .. }));
+    let now_ms = state.header.clock_ms;
     let has_event = event.is_some();
     state.transfers.change(id, |row| row.ended_ms = if is_open { None } else { row.ended_ms.or(Some(now_ms)) });
     state.transfers.index_transfer(id);

@@ -84,7 +84,8 @@ pub(super) fn put_late_run(state: &mut State, origin: &LateOrigin, late: &LateRu
     }
     state.runs.restore_run_progress(late);
     state.queue.set_event_state(id, |event| {
-        (event.next_step, event.state) = (late.next_step, AWAITS_FILES);
+        event.next_step = late.next_step;
+        event.state = AWAITS_FILES;
         event.attempt = event.attempt.max(late.attempt.min(u32::MAX / 2));
     });
     reopen_transfer_of(state, id);

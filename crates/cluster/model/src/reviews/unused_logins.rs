@@ -140,7 +140,8 @@ pub(crate) fn can_log_in(login: Login<'_>, now_ms: u64) -> bool {
 
 /// Makes the change as an administrator would. So the audit log describes it, and a configuration file does not undo it.
 pub(super) fn disable_unused(state: &mut State, login: &LoginName) -> Result<Outcome, Rejection> {
-    let (rule, now_ms) = (UnusedRule::of(state), state.header.clock_ms);
+    let rule = UnusedRule::of(state);
+    let now_ms = state.header.clock_ms;
     let planned = match login {
         LoginName::Partner(name) => state.login(name).map(|login| {
             let command = Command::Partners(PutAccount(login.disabling(now_ms)));

@@ -205,7 +205,9 @@ fn begin_transfer(
     let start = queue::EventStart { origin: row.node, not_before_ms };
     let event = plan.route.map(|(route, lane)| announce_arrival(state, arrival, route, &lane, start));
     if event.is_some() {
-        (row.event, row.state, row.ended_ms) = (event, TransferState::InProgress, None);
+        row.event = event;
+        row.state = TransferState::InProgress;
+        row.ended_ms = None;
     }
     crate::reconciliation::note_new_row(state, &mut row, plan.undelivered.as_ref());
     state.transfers.add(row);
@@ -234,13 +236,16 @@ fn name_finally(state: &mut State, arrival: &Arrival<'_>, from: &FilePath, plan:
         row.path = arrival.path.clone();
         row.arrival.change(|notes| (notes.sent_as, notes.undelivered) = (None, plan.undelivered));
         if event.is_some() {
-            (row.event, row.state, row.ended_ms) = (event, TransferState::InProgress, None);
+            row.event = event;
+            row.state = TransferState::InProgress;
+            row.ended_ms = None;
         }
     });
     crate::reconciliation::note_final_name(state, id, event);
     // A file without a route may have an event that only scans it. The new event begins with the same scan.
     if let Some(scan) = scan.and_then(|scan| state.queue.events().get(&scan)).filter(|_| event.is_some()) {
-        let (scan, is_leased) = (scan.id, matches!(scan.state, EventState::Leased(_)));
+        let is_leased = matches!(scan.state, EventState::Leased(_));
+        let scan = scan.id;
         state.header.totals.leases_lost += u64::from(is_leased);
         queue::finish_event(state, scan, EventEnd::Cancelled, None);
     }

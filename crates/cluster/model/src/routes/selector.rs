@@ -102,7 +102,8 @@ impl TimeWindow {
         let zone = TimeZone::posix(&self.zone_rule).unwrap_or(TimeZone::UTC);
         let local = zone.to_datetime(Timestamp::from_millisecond(at_ms as i64).unwrap_or_default());
         let minute = local.hour() as u16 * 60 + local.minute() as u16;
-        let (has_begun, has_not_ended) = (minute >= self.from_minute, minute < self.until_minute);
+        let has_begun = minute >= self.from_minute;
+        let has_not_ended = minute < self.until_minute;
         let is_open =
             if self.from_minute < self.until_minute { has_begun && has_not_ended } else { has_begun || has_not_ended };
         is_open && self.days & (1 << local.weekday().to_monday_zero_offset()) != 0

@@ -253,7 +253,8 @@ fn put_shared_route(
     groups: &[GroupName],
     accounts: &[AccountName],
 ) -> Outcome {
-    let (version, now_ms) = (state.next_version(), state.header.clock_ms);
+    let version = state.next_version();
+    let now_ms = state.header.clock_ms;
     let old = state.routes.shared_routes.get(kind);
     let same_times = old.filter(|old| !old.is_suspended && old.route.steps.first() == route.steps.first());
     let row = SharedRoute {

@@ -73,7 +73,8 @@ impl Routes {
     pub fn route_in_use(&self, account: Option<&AccountName>, kind: &KindPattern) -> Option<RouteVersion> {
         let Some(account) = account else {
             let row = self.shared_routes.get(kind)?;
-            let (groups, accounts) = (row.groups.keys().cloned().collect(), row.accounts.keys().cloned().collect());
+            let groups = row.groups.keys().cloned().collect();
+            let accounts = row.accounts.keys().cloned().collect();
             return Some(RouteVersion { route: Arc::clone(&row.route), groups, accounts, ..RouteVersion::default() });
         };
         let route = match kind.as_str() {
@@ -88,7 +89,8 @@ impl Routes {
         let ChangedRoute { account, kind, mut versions } = changed;
         let saved = self.route_in_use(account.as_ref(), &kind);
         let is_removed = saved.is_none();
-        let (saved_ms, saved_by) = (Some(now_ms), Some(shortened(by.to_owned())));
+        let saved_ms = Some(now_ms);
+        let saved_by = Some(shortened(by.to_owned()));
         versions.extend(saved.map(|saved| RouteVersion { saved_ms, saved_by, ..saved }));
         let dropped = versions.len().saturating_sub(ROUTE_VERSIONS_MAX);
         for (position, row) in versions.into_iter().enumerate() {

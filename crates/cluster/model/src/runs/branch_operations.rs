@@ -153,7 +153,8 @@ fn current_header(state: &State, event: &EventRecord, origin: &DeliveryOrigin) -
     }
     let run = origin.run.and_then(|run| state.queue.events().get(&run)).ok_or(NoCurrentRoute { event: event.id })?;
     let branches = state.runs.current_branches(run).ok_or(NoCurrentRoute { event: event.id })?;
-    let (index, route) = (branches.step as usize, current_route(state, run)?);
+    let index = branches.step as usize;
+    let route = current_route(state, run)?;
     let is_kept = |(former, current): (&Step, &Step)| former.kind() == current.kind();
     let step = route.steps.get(index).filter(|_| run.route.steps[..index].iter().zip(&route.steps).all(is_kept));
     let all = step.map(Step::destinations).unwrap_or_default().into_iter();

@@ -158,7 +158,8 @@ pub(super) fn start_deliveries(state: &mut State, run: &EventRecord, step: u32) 
             run_kind: run.kind.name().to_owned(),
             occurred_ms: run.occurred_ms(),
         };
-        let (kind, route) = (EventKind::Delivery(Box::new(origin)), route_of_delivery(&run.route, step, single));
+        let kind = EventKind::Delivery(Box::new(origin));
+        let route = route_of_delivery(&run.route, step, single);
         let header = EventHeader { kind, route, ..EventHeader::clone(&run.header) };
         // The run's own time, because it decides whether the account is still the same.
         let event = add_delivery(state, header, run.created_ms, files.clone())?;

@@ -308,7 +308,8 @@ fn place_files(
     } else if moves {
         files.iter().for_each(|one| remove_name(state, one));
     }
-    let (mut placed, mut taken) = (Vec::new(), BTreeSet::new());
+    let mut placed = Vec::new();
+    let mut taken = BTreeSet::new();
     let way = way_of_placing(event, step, account);
     let left_out = gate::left_out(state, event.id, step);
     let all = (0..).zip(files.into_iter().zip(paths).zip(originals));
@@ -422,7 +423,9 @@ pub(crate) fn begin_failure_branch(state: &mut State, id: EventId, reason: &str)
     state.runs.update_run(id, |run| (run.progress, run.failure) = (StepProgress::default(), Some(failure)));
     let since_ms = state.header.clock_ms;
     state.queue.set_event_state(id, |event| {
-        (event.next_step, event.failures, event.lost_leases) = (marker as u32 + 1, 0, 0);
+        event.next_step = marker as u32 + 1;
+        event.failures = 0;
+        event.lost_leases = 0;
         event.state = EventState::Ready { since_ms };
     });
     true

@@ -42,11 +42,13 @@ pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -
     let route = current_route(state, event)?;
     let failed = state.runs.run_failure(event.id).map(|failure| failure.progress);
     let progress = failed.unwrap_or_else(|| state.runs.step_progress(event.id, event.next_step));
-    let (at, steps) = (progress.step as usize, &event.route.steps);
+    let at = progress.step as usize;
+    let steps = &event.route.steps;
     let is_kept = |(index, former): (usize, &Step)| {
         route.steps.get(index).is_some_and(|step| is_same_work(former, step, is_condition(steps, index)))
     };
-    let (former, current) = (steps.get(at), route.steps.get(at));
+    let former = steps.get(at);
+    let current = route.steps.get(at);
     // A new step of the same kind may have been inserted before the failed one.
     let is_moved = former != current && route.steps.iter().skip(at + 1).any(|later| Some(later) == former);
     // The events of several destinations would not know which files the step has delivered so far.

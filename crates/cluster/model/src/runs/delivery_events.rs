@@ -72,7 +72,8 @@ pub(super) fn add_delivery(
     files: Vec<WorkFile>,
 ) -> Result<EventRecord, Rejection> {
     state.header.last_event += 1;
-    let (id, ready) = (EventId(state.header.last_event), EventState::Ready { since_ms: state.header.clock_ms });
+    let id = EventId(state.header.last_event);
+    let ready = EventState::Ready { since_ms: state.header.clock_ms };
     let next_step = header.route.steps.len().saturating_sub(1) as u32;
     let subject = Subject::Data(bytes::Bytes::from_static(b"{}").into());
     let event = EventRecord { next_step, ..EventRecord::new(id, Shared::new(header), subject, ready, created_ms) };

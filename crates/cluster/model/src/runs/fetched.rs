@@ -96,7 +96,8 @@ pub(super) fn store_fetched(
     let since_ms = state.header.clock_ms;
     state.runs.fetched.insert(key, FetchedFile { version, blob: *blob, fate: RemoteFate::Present, since_ms, checksum });
     // The route is chosen by the name that the file has at its source.
-    let (account, wanted) = (account.clone(), path.clone());
+    let account = account.clone();
+    let wanted = path.clone();
     let way = if event.route.passes_on() { WayIn::PassOn } else { WayIn::Fetch };
     // The old server may write the same name every day. A file that the partner has not collected must not be lost by that.
     let is_collected = || state.file(&account, &wanted).is_some_and(|file| super::is_collected(state, &account, file));

@@ -75,7 +75,8 @@ pub(super) fn publish_files(
         return super::archive_members::hand_over(state, event, step, files, naming);
     }
     let known = state.runs.deliveries(event.id, step);
-    let (mut moved, mut delivered) = (Vec::new(), Vec::new());
+    let mut moved = Vec::new();
+    let mut delivered = Vec::new();
     for wanted in files {
         let report = (wanted.position, DeliveryState::Delivered);
         if known.state_of(wanted.position) == DeliveryState::Delivered || delivered.contains(&report) {

@@ -48,7 +48,8 @@ pub(super) fn index_selections(state: &mut State) {
 }
 
 pub(crate) fn are_selections_indexed(state: &State) -> bool {
-    let (rows, selecting) = (&state.runs.rows, &state.runs.selecting);
+    let rows = &state.runs.rows;
+    let selecting = &state.runs.selecting;
     let is_indexed =
         |event: &EventId| selecting_account(state, *event).is_none_or(|account| selecting.get(event) == Some(account));
     rows.iter().all(|(event, _)| is_indexed(event)) && selecting.iter().all(|(event, _)| rows.contains(event))

@@ -39,7 +39,8 @@ pub(super) fn release_results(
     inputs: Inputs,
     naming: &mut Naming,
 ) -> Result<(), Rejection> {
-    let (mut files, has_work_area) = (state.runs.work_files(event), event.route.has_work_area());
+    let mut files = state.runs.work_files(event);
+    let has_work_area = event.route.has_work_area();
     let had_files = !files.is_empty();
     if inputs == Inputs::Removed && !has_work_area {
         files.iter().for_each(|one| remove_name(state, one));

@@ -35,7 +35,8 @@ impl State {
     ) -> Result<WorkItem, Rejection> {
         self.header.clock_ms = self.header.clock_ms.max(now_ms);
         self.bypasses_gate = true;
-        let (lane, start) = (LaneName::of(account), queue::EventStart::immediate(node));
+        let lane = LaneName::of(account);
+        let start = queue::EventStart::immediate(node);
         let id = match subject {
             TestSubject::File(file) => queue::announce_file(self, account, file, start, route, &lane),
             TestSubject::Sample(file) => {
@@ -91,7 +92,8 @@ fn put_sample(state: &mut State, account: &AccountName, file: FileSubject) -> Re
 }
 
 fn lease_test_run(state: &mut State, id: EventId, node: NodeId) -> Option<WorkItem> {
-    let (attempt, granted_ms) = (state.queue.events().get(&id)?.attempt + 1, state.header.clock_ms);
+    let attempt = state.queue.events().get(&id)?.attempt + 1;
+    let granted_ms = state.header.clock_ms;
     let lease = Lease { node, session: SessionId(0), attempt, granted_ms, expires_ms: u64::MAX, begun_step: None };
     state.queue.set_event_state(id, |event| (event.attempt, event.state) = (attempt, EventState::Leased(lease)));
     Some(WorkItem { event: Arc::new(state.queue.events().get(&id)?.clone()), lease })

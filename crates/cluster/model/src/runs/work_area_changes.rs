@@ -18,7 +18,8 @@ use crate::{contents, legacy, transfers};
 
 /// Numbers files that have the same name, as a folder would. Otherwise they would collide at a site or in an archive.
 pub(super) fn with_distinct_names(mut files: Vec<WorkFile>) -> Vec<WorkFile> {
-    let (mut taken, mut last_numbers) = (BTreeSet::new(), BTreeMap::new());
+    let mut taken = BTreeSet::new();
+    let mut last_numbers = BTreeMap::new();
     for one in &mut files {
         let wanted = one.file.path.clone();
         while !taken.insert((one.account.clone(), one.file.path.clone())) {
@@ -177,7 +178,8 @@ fn settle_originals(
         return Err(Rejection::ConditionFailed);
     }
     check_run_paths(state, targets.iter())?;
-    let (account, mut kept) = (&event.account, Vec::new());
+    let account = &event.account;
+    let mut kept = Vec::new();
     for (index, Original { path, blob }) in originals.into_iter().enumerate() {
         let Some(record) = state.file(account, &path).filter(|row| row.blob == blob).cloned() else { continue };
         if is_placed(state, event.id, account, &path, blob) {

@@ -39,7 +39,9 @@ impl Writer<'_, '_> {
 
     fn folder(&mut self, account: &AccountName, at: &Walk<'_>, folder: &Folder) -> Result<(), SnapshotError> {
         let files = || folder.entries(None).filter_map(|(name, entry)| Some((name, entry.file()?)));
-        let (account, record, count) = (account.clone(), folder.record().clone(), files().count() as u64);
+        let account = account.clone();
+        let record = folder.record().clone();
+        let count = files().count() as u64;
         let name = at.path().rsplit('/').next().unwrap_or_default();
         self.row(&FolderRow { account, depth: at.depth() as u64, name, record, files: count })?;
         files().try_for_each(|file| self.row(&file))
@@ -194,7 +196,8 @@ impl TreeBuilder {
     }
 
     fn put_numbered(&mut self, name: &str, entry: Entry) {
-        let (folder, name) = (self.current(), FilePath::unchecked(name.to_owned()));
+        let folder = self.current();
+        let name = FilePath::unchecked(name.to_owned());
         let mut numbered = (2..).map(|number| name.numbered(number));
         if let Some(free) = numbered.find(|name| folder.entry(name.as_str()).is_none()) {
             folder.set(free.as_str(), Some(entry));

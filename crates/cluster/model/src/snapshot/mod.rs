@@ -112,7 +112,8 @@ impl State {
             *reader.earlier = earlier.clone();
         }
         let mut state = read_parts(&mut reader, true)?;
-        let (expected, actual) = (reader.count()?, state.digest());
+        let expected = reader.count()?;
+        let actual = state.digest();
         match reader.version {
             // Version 9 may come from a release whose digest covered different tables. The file has its own checksum.
             9 => {}

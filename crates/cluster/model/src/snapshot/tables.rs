@@ -92,7 +92,8 @@ impl Reader<'_, '_> {
         if earlier.is_empty() {
             return self.positional();
         }
-        let (mut table, mut keys) = (earlier.clone(), earlier.iter().map(|(key, _)| key.clone()).peekable());
+        let mut table = earlier.clone();
+        let mut keys = earlier.iter().map(|(key, _)| key.clone()).peekable();
         for _ in 0..self.count()? {
             let (key, row): (K, V) = self.row()?;
             skip_past(&mut keys, &key, |gone| drop(table.remove(&gone)));

@@ -263,7 +263,8 @@ impl ActivityIndex {
         of_refusals: bool,
         before: u64,
     ) -> impl Iterator<Item = u64> + use<'a> {
-        let (shares, share) = (if of_refusals { &self.refusals } else { &self.actions }, (account.clone(), true));
+        let shares = if of_refusals { &self.refusals } else { &self.actions };
+        let share = (account.clone(), true);
         shares.rows.range((share.clone(), 0)..(share, before)).rev().map(|(_, number)| *number)
     }
 

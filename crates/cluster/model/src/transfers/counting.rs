@@ -146,7 +146,8 @@ pub(crate) fn count_delivery(
     if volume.files == 0 {
         return;
     }
-    let (now_ms, next) = (state.header.clock_ms, TransferId(state.header.last_transfer + 1));
+    let now_ms = state.header.clock_ms;
+    let next = TransferId(state.header.last_transfer + 1);
     if partners::check_same_account(state, sender, started_ms).is_ok() {
         count_in_month(state, sender, now_ms, next, |figures| figures.delivered = figures.delivered.plus(volume));
     }

@@ -44,7 +44,8 @@ impl OtherRun {
     /// Completes the record if the event is a delivery. The reason then names the destination, since it may become that of the file.
     pub(super) fn completed_for(mut self, state: &State, event: &EventRecord) -> Self {
         if let Some(origin) = event.delivery() {
-            let (destination, is_resend) = (origin.destination.clone(), event.is_resend());
+            let destination = origin.destination.clone();
+            let is_resend = event.is_resend();
             let is_superseded = self.state != TransferState::Held && crate::runs::is_side_delivery(state, event);
             let notes = DeliveryNotes { destination, attempts: event.attempt, is_resend, is_superseded };
             self.failure = self.failure.map(|failure| notes.title() + &failure);
@@ -399,7 +400,8 @@ fn by_names(state: &State, row: &Transfer, recorded: &[TransferDelivery]) -> Vec
     let mut counted_until: BTreeMap<u32, u64> = BTreeMap::new();
     for ((event, step, _), group) in &mut groups {
         let is_delivered = group.status == DeliveryStatus::Delivered;
-        let (after_ms, until_ms) = (counted_until.get(step).copied(), group.at_ms.filter(|_| is_delivered));
+        let after_ms = counted_until.get(step).copied();
+        let until_ms = group.at_ms.filter(|_| is_delivered);
         let is_own = |report: &&StepReport| {
             (report.kind == "send" && report.step == *step)
                 && after_ms < Some(report.started_ms)

@@ -63,7 +63,8 @@ pub fn earlier_deliveries(state: &State, id: TransferId, recorded: Option<&Trans
             is_under_way: false,
         })
     });
-    let (mut all, row): (BTreeSet<_>, _) = (archived.collect(), state.transfer(id).or(recorded));
+    let mut all: BTreeSet<_> = archived.collect();
+    let row = state.transfer(id).or(recorded);
     if let Some(row) = row {
         add_logged(state, row, &mut all);
     }

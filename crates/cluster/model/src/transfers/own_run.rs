@@ -35,7 +35,9 @@ impl OwnRunChange {
     fn apply_to(self, row: &mut Transfer) -> Option<TransferChange> {
         match self {
             Self::Resumed => {
-                (row.state, row.ended_ms, row.failure) = (TransferState::InProgress, None, None);
+                row.state = TransferState::InProgress;
+                row.ended_ms = None;
+                row.failure = None;
                 Some(TransferChange::Resumed)
             }
             Self::Waiting(reason) => {
@@ -48,16 +50,21 @@ impl OwnRunChange {
                 Some(change)
             }
             Self::OutcomeUnknown(failure) => {
-                (row.state, row.failure) = (TransferState::Paused, Some(failure));
+                row.state = TransferState::Paused;
+                row.failure = Some(failure);
                 Some(TransferChange::OutcomeUnknown)
             }
             Self::Held(hold) => {
-                (row.state, row.ended_ms, row.failure) = (TransferState::Held, None, Some(hold.reason.clone()));
+                row.state = TransferState::Held;
+                row.ended_ms = None;
+                row.failure = Some(hold.reason.clone());
                 row.note_hold(&hold);
                 Some(TransferChange::Held)
             }
             Self::Ended { state, failure, at_ms } => {
-                (row.state, row.ended_ms, row.failure) = (state, Some(at_ms), failure);
+                row.state = state;
+                row.ended_ms = Some(at_ms);
+                row.failure = failure;
                 // The file does not count as processed while another of its runs has a problem.
                 let shown = if state == TransferState::Processed { row.standing().state } else { state };
                 (shown != TransferState::InProgress).then(|| TransferChange::leading_to(shown))

@@ -204,7 +204,8 @@ pub(crate) fn check_reports(state: &State) -> Result<(), Violation> {
     }
     let is_whole = state.transfers.len() as u64 == state.header.last_transfer;
     for (key @ (month, account), row) in state.transfers.report_rows.iter() {
-        let (counted, logged) = (row.figures.failed.files, logged.get(key).copied().unwrap_or(0));
+        let counted = row.figures.failed.files;
+        let logged = logged.get(key).copied().unwrap_or(0);
         if counted < logged || (is_whole && counted > logged) {
             return Err(Violation(format!("{account} has {logged} failures in {month}, but {counted} are counted")));
         }

@@ -140,7 +140,8 @@ pub(super) fn other_run(
     transfer_state: TransferState,
     failure: Option<&str>,
 ) -> OtherRun {
-    let (route, failure) = (event.route_key(), failure.map(str::to_owned));
+    let route = event.route_key();
+    let failure = failure.map(str::to_owned);
     let since_ms = state.header.clock_ms;
     OtherRun { event: event.id, route, state: transfer_state, failure, since_ms, is_over: false, delivery: None }
         .completed_for(state, event)
@@ -200,7 +201,8 @@ fn add_row_of_run(state: &mut State, event: &EventRecord) -> Option<TransferId> 
     let path = FilePath::parse(&format!("(schedule {})", kind.schedule_name()?)).ok()?;
     prune(state);
     state.header.last_transfer += 1;
-    let (id, now_ms) = (TransferId(state.header.last_transfer), state.header.clock_ms);
+    let id = TransferId(state.header.last_transfer);
+    let now_ms = state.header.clock_ms;
     // Every row needs a blob id. Real ids start with their timestamp, so none is this high.
     let blob = BlobId(u128::MAX - u128::from(id.0));
     let mut row = Transfer {

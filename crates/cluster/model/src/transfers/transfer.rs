@@ -91,7 +91,8 @@ impl Transfer {
 
     /// The transfer's file, in the form used to select a route.
     pub fn route_input(&self) -> crate::RouteInput<'_> {
-        let (path, Self { length, protocol, remote, stored_ms, .. }) = (self.sent_as(), self);
+        let path = self.sent_as();
+        let Self { length, protocol, remote, stored_ms, .. } = self;
         crate::RouteInput { path, length: *length, protocol: *protocol, remote, properties: &None, at_ms: *stored_ms }
     }
 }

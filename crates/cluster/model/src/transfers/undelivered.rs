@@ -217,7 +217,8 @@ pub(crate) struct WaitingTransfers {
 
 impl From<Table<TransferId, Transfer>> for WaitingTransfers {
     fn from(rows: Table<TransferId, Transfer>) -> Self {
-        let (by_contents, mut counts) = (rows.values().map(|row| (row.blob, row.id)).collect(), OrderedMap::default());
+        let by_contents = rows.values().map(|row| (row.blob, row.id)).collect();
+        let mut counts = OrderedMap::default();
         for row in rows.values() {
             *counts.get_or_default(&row.account) += 1;
         }

@@ -201,7 +201,8 @@ pub(super) fn report_certificates(
         texts.iter().map(|text| text.len()).sum::<usize>() > MAX_CERTIFICATE_BYTES
     };
     if certificates.len() > MAX_CERTIFICATES || certificates.iter().any(is_long) {
-        let (limit, bytes) = (MAX_CERTIFICATES as u64, MAX_CERTIFICATE_BYTES as u64);
+        let limit = MAX_CERTIFICATES as u64;
+        let bytes = MAX_CERTIFICATE_BYTES as u64;
         return Err(TooManyCertificates { limit, bytes }.into());
     }
     state.advance_clock(now_ms);

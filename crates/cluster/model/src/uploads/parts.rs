@@ -143,8 +143,10 @@ pub(super) fn finish_upload(
     if row.offset() < row.length {
         return Err(UploadOffset { offset: row.offset() }.into());
     }
-    let (wanted, condition) = (row.sha256, row.condition);
-    let (parts, freed_bytes) = (row.parts.clone(), row.parts_bytes());
+    let wanted = row.sha256;
+    let condition = row.condition;
+    let parts = row.parts.clone();
+    let freed_bytes = row.parts_bytes();
     // A file uploaded in a single part reuses that part, so its bytes need not be written again.
     let is_part = matches!(parts.as_slice(), [part] if part.blob == *blob);
     let blob = *blob;
@@ -258,7 +260,8 @@ pub(super) fn set_upload_length(
     if row.length != LENGTH_UNKNOWN || length < row.offset() {
         return Err(UploadLength { length: row.length.min(row.offset()) }.into());
     }
-    let (path, missing) = (row.path.clone(), length - row.offset());
+    let path = row.path.clone();
+    let missing = length - row.offset();
     state.check_target(account, &path, missing)?;
     state.uploads.rows.update(&(account.clone(), id), |row| row.length = length);
     Ok(Outcome::Done)

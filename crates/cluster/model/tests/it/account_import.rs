@@ -52,7 +52,8 @@ fn stage(state: &mut State, parts: &[Command]) {
 
 #[test]
 fn accounts_are_only_created_by_the_final_command() {
-    let (mut state, (parts, finish)) = (upgraded(), import(2000, 1));
+    let mut state = upgraded();
+    let (parts, finish) = import(2000, 1);
     assert!(parts.len() > 2 && parts.iter().all(|part| part.encoded_bytes() <= Command::BYTES_MAX));
     for part in &parts {
         assert_eq!(state.apply(&finish), Err(ImportIncomplete.into()));
@@ -78,7 +79,8 @@ fn accounts_are_only_created_by_the_final_command() {
 
 #[test]
 fn one_rejected_account_leaves_the_state_unchanged() {
-    let (mut state, (parts, finish)) = (upgraded(), import(1000, 1));
+    let mut state = upgraded();
+    let (parts, finish) = import(1000, 1);
     stage(&mut state, &parts);
     state.apply(&account("P999")).unwrap();
     let before = state.digest();
@@ -92,8 +94,10 @@ fn one_rejected_account_leaves_the_state_unchanged() {
 
 #[test]
 fn abandoned_import_parts_are_bounded_and_expire() {
-    let (mut state, (parts, finish)) = (upgraded(), import(1, 1));
-    let (mut untouched, mut crowded) = (state.clone(), state.clone());
+    let mut state = upgraded();
+    let (parts, finish) = import(1, 1);
+    let mut untouched = state.clone();
+    let mut crowded = state.clone();
     stage(&mut state, &parts);
     for state in [&mut state, &mut untouched] {
         state.apply(&Command::Tick { now_ms: CREATED_MS + 600_000 }).unwrap();

@@ -36,7 +36,8 @@ pub(crate) fn samples() -> Vec<Command> {
 
 fn with(state: &mut State, who: &str, credential: &str, command: &Command) -> Result<Outcome, Rejection> {
     let origin = Origin { who: who.to_owned(), remote: String::new() };
-    let (credential, command) = (credential.to_owned(), EncodedCommand::new(command));
+    let credential = credential.to_owned();
+    let command = EncodedCommand::new(command);
     let before = state.digest();
     let result = state.apply(&Command::Attributed { origin, credential, command, now_ms: CREATED_MS });
     assert!(result.is_ok() || state.digest() == before, "a rejected command changed the state");

@@ -48,7 +48,8 @@ fn bring_files(state: &mut State) {
 fn filled() -> State {
     let mut state = cluster(vec![when("x.csv"), action(ActionKind::Send)]);
     let files = ExpectedFiles { names: vec!["x.csv".to_owned()], count: 9, ..ExpectedFiles::default() };
-    let (key, expectation) = (daily(), Box::new(Expectation { files, ..Expectation::default() }));
+    let key = daily();
+    let expectation = Box::new(Expectation { files, ..Expectation::default() });
     apply(
         &mut state,
         [
@@ -88,7 +89,8 @@ fn the_rows_of_arrivals_stay_readable() {
         let row = |id| state.transfer(TransferId(id)).unwrap();
         let kinds = [1, 2, 7].map(|id| row(id).undelivered().unwrap().kind);
         assert_eq!((kinds, transfers::waiting_transfers(&state).len()), (UndeliveredKind::ALL, 2));
-        let (numbered, receiver) = (row(4), &row(4).receivers()[0]);
+        let numbered = row(4);
+        let receiver = &row(4).receivers()[0];
         assert_eq!([numbered.path.as_str(), numbered.sent_as().as_str()], ["x (2).csv", "x.csv"]);
         assert_eq!((receiver.path.as_str(), &receiver.sent_as), ("out/x (2).csv", &Some(path("out/x.csv"))));
         assert_eq!((receiver.length, receiver.at_ms, row(6).brought_bytes()), (14, CREATED_MS, 1));
@@ -129,7 +131,9 @@ fn files_from_before_the_upgrade_are_recognised_and_take_their_route_after_a_ren
     assert_eq!(waiting(&state), ["x (2).csv", "x.tmp", "x.txt"]);
     state.apply(&state.use_formats(Release::newest(), "test", CREATED_MS + 2)).unwrap();
     assert_eq!(waiting(&state), ["x (2).csv", "x.tmp", "x.txt"]);
-    let (account, from, to) = (name("a"), path("x.txt"), path("new/x.csv"));
+    let account = name("a");
+    let from = path("x.txt");
+    let to = path("new/x.csv");
     apply(
         &mut state,
         [Command::Files(MoveEntry(MoveEntry {

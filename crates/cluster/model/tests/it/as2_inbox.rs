@@ -30,7 +30,8 @@ fn message_for(account: &str, partner: &str, message_id: &str, blob: u128, recei
 }
 
 fn delivery(document: &str) -> As2ReceiptDelivery {
-    let (message_id, url) = ("1@x".to_owned(), "https://x/".to_owned());
+    let message_id = "1@x".to_owned();
+    let url = "https://x/".to_owned();
     As2ReceiptDelivery { partner: name("ann"), message_id, url, document: document.to_owned() }
 }
 

@@ -42,7 +42,9 @@ fn file(blob: u128, condition: PutCondition) -> Command {
 }
 
 fn relocate(from: &str, to: &str) -> Command {
-    let (account, from, to) = (name("b"), path(from), path(to));
+    let account = name("b");
+    let from = path(from);
+    let to = path(to);
     Command::Files(MoveEntry(MoveEntry {
         account,
         from,
@@ -78,7 +80,8 @@ fn a_rename_without_a_read_fails_if_its_node_has_judged_an_outdated_state() {
         ),
         (Command::Files(LockEntry { account: name("b"), token: LockToken(1), lock, now_ms: CREATED_MS }), REFUSED),
     ] {
-        let (mut state, (account, path_of_folder)) = (with_old_file(), folder());
+        let mut state = with_old_file();
+        let (account, path_of_folder) = folder();
         apply(&mut state, Command::Files(MakeFolder { account, path: path_of_folder, now_ms: CREATED_MS })).unwrap();
         let Command::Files(MoveEntry(mut rename)) = relocate("x", "in/x") else { unreachable!() };
         rename.expected = files::plain_rename(&state, &rename.account, &rename.from, &rename.to);

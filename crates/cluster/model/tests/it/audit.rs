@@ -118,7 +118,8 @@ fn a_change_can_be_conditional_on_a_version() {
         let command = EncodedCommand::new(&RemoveAdministrator { name: name("bob") }.into());
         Command::IfVersion { row, expected_version, command }
     };
-    let (actual, before) = (version(&state), state.digest());
+    let actual = version(&state);
+    let before = state.digest();
     for expected in [0, actual + 1] {
         let refused = Err(Rejection::VersionConflict { expected, actual });
         assert_eq!(state.apply(&attributed("password", &removal(expected))), refused);
@@ -160,7 +161,9 @@ fn a_request_with_an_idempotency_key_is_applied_once() {
     assert_eq!(state.administrators.requests().get(&Sha256([1; 32])).unwrap().answer, Sealed(vec![1]));
     // A rejected request is not remembered.
     let missing = EncodedCommand::new(&RemoveAccount { name: name("nobody") }.into());
-    let (key, request, answer) = (Sha256([3; 32]), Sha256([3; 32]), Sealed(Vec::new()));
+    let key = Sha256([3; 32]);
+    let request = Sha256([3; 32]);
+    let answer = Sealed(Vec::new());
     assert!(state.apply(&attributed("password", &Command::Once { key, request, answer, command: missing })).is_err());
     assert_eq!(state.administrators.requests().len(), 1);
 
@@ -290,7 +293,8 @@ fn the_log_stays_bounded_and_verifiable_across_upgrades_and_snapshots() {
         write_rows(&mut state, "partner a", 120);
         assert_eq!(state.audit.len() as u64, limit.min(122), "the former release's rule holds until the upgrade ends");
         state.apply(&begin()).unwrap();
-        let (mut drawn, mut written) = (seed, rows_by(&state, "ada"));
+        let mut drawn = seed;
+        let mut written = rows_by(&state, "ada");
         for _ in 0..80 {
             drawn = drawn.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
             let counts = [(drawn >> 62) as usize, [0, 1, 2, 40][(drawn >> 60) as usize % 4]];

@@ -208,7 +208,8 @@ fn only_the_newest_signature_of_the_current_key_is_kept() {
     state.apply(&signing(&state, &key(1))).unwrap();
     assert_eq!(state.audit.signature(), None);
     for (former, secret) in [(3, 4), (3, 5)] {
-        let (former, secret) = (Sealed(vec![former]), Sealed(vec![secret]));
+        let former = Sealed(vec![former]);
+        let secret = Sealed(vec![secret]);
         state.apply(&change(AuditChange::SealKey { former, secret })).unwrap();
     }
     assert_eq!(state.audit.key().unwrap().private, Sealed(vec![4]));

@@ -10,7 +10,8 @@ pub(crate) fn action(kind: ActionKind) -> Step {
 }
 
 pub(crate) fn route(account: &str, kind: &str, steps: Vec<Step>) -> Command {
-    let (account, kind) = (name(account), KindPattern::parse(kind).unwrap());
+    let account = name(account);
+    let kind = KindPattern::parse(kind).unwrap();
     Command::Routes(PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version: None })
 }
 
@@ -48,7 +49,9 @@ pub(crate) fn result(file: &str, blob: u128) -> RunChange {
 }
 
 pub(crate) fn fetched(version: u8, blob: u128) -> RunChange {
-    let (source, name, file) = (Sha256([1; 32]), Sha256([2; 32]), EncodedCommand::new(&stored("b", "got", blob, 1)));
+    let source = Sha256([1; 32]);
+    let name = Sha256([2; 32]);
+    let file = EncodedCommand::new(&stored("b", "got", blob, 1));
     RunChange::Fetched { source, name, version: Sha256([version; 32]), modified_ms: None, file }
 }
 
@@ -174,8 +177,8 @@ fn no_results_are_released_if_any_result_cannot_be_placed() {
     let event = arrives(&mut state, "x.zip", 1);
     change(&mut state, event, result("one", 2));
     change(&mut state, event, result("one/two", 3));
-    let (digest, release) =
-        (state.digest(), change_of(&state, event, RunChange::ReleaseResults { inputs: Inputs::Removed }));
+    let digest = state.digest();
+    let release = change_of(&state, event, RunChange::ReleaseResults { inputs: Inputs::Removed });
     assert!(matches!(state.apply(&release), Err(Rejection::Files(ParentIsFile { .. }))));
     assert_eq!(state.digest(), digest);
 }
@@ -297,7 +300,8 @@ fn each_version_of_a_remote_file_is_fetched_once() {
 #[test]
 fn an_overtaken_run_does_not_replace_a_newer_file() {
     let mut state = cluster(vec![action(ActionKind::Move)]);
-    let (older, newer) = (arrives(&mut state, "x", 1), arrives(&mut state, "x", 2));
+    let older = arrives(&mut state, "x", 1);
+    let newer = arrives(&mut state, "x", 2);
     for event in [newer, older] {
         change(
             &mut state,
@@ -349,7 +353,8 @@ fn rows_of_deleted_files_are_removed_without_another_listing() {
     change(&mut state, event, RunChange::SeenAtSite { source: Sha256([1; 32]), files, fate: RemoteFate::Deleted });
     ended(&mut state, event, WorkEnd::Done);
     passes(&mut state, 86_400_000);
-    let (event, mut elsewhere) = (arrives(&mut state, "y", 3), fetched(2, 4));
+    let event = arrives(&mut state, "y", 3);
+    let mut elsewhere = fetched(2, 4);
     let RunChange::Fetched { source, .. } = &mut elsewhere else { unreachable!() };
     *source = Sha256([9; 32]);
     change(&mut state, event, elsewhere);
@@ -360,7 +365,8 @@ fn rows_of_deleted_files_are_removed_without_another_listing() {
 fn a_restore_suspends_schedules_until_they_are_saved_again() {
     let mut state = cluster(Vec::new());
     let [name, mesh_address, admin_url, transfer_url] = ["n", "n:1", "https://n:2", "https://n:3"].map(str::to_owned);
-    let (authority, now_ms) = (authority("new"), CREATED_MS + 1);
+    let authority = authority("new");
+    let now_ms = CREATED_MS + 1;
     let home = NewHome {
         cluster_id: 8,
         name,
@@ -440,7 +446,10 @@ fn drawn_command(state: &State, kind: u8, pick: usize, new: u128) -> Option<Comm
     let event = state.queue.events().values().nth(pick % state.queue.events().len().max(1));
     let blob = state.contents.iter().nth(pick % state.contents.len().max(1)).map_or(0, |(blob, _)| blob.0);
     let leased = event.filter(|event| matches!(event.state, EventState::Leased(_)));
-    let (node, session, now_ms, even) = (NodeId(1), state.members.get(&NodeId(1))?.session?, CREATED_MS, pick % 8 < 4);
+    let node = NodeId(1);
+    let session = state.members.get(&NodeId(1))?.session?;
+    let now_ms = CREATED_MS;
+    let even = pick % 8 < 4;
     let change = |change| Some(change_of(state, leased?.id, change));
     match kind {
         0 => Some(stored("a", file, new, 1)),

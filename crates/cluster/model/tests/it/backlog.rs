@@ -39,7 +39,9 @@ pub(crate) fn fill(state: &mut State) {
     let holds = |node| Command::Contents(ReplicaAdded { blob: BlobId(3000), node: NodeId(node) });
     apply(state, [remove("f"), holds(3), Command::Members(RemoveMember { node: NodeId(3), now_ms: CREATED_MS })]);
     // Switching four eyes on has ended the earlier tokens.
-    let (token, created_by, now_ms) = (Sha256([19; 32]), "root".to_owned(), state.clock_ms());
+    let token = Sha256([19; 32]);
+    let created_by = "root".to_owned();
+    let now_ms = state.clock_ms();
     apply(
         state,
         [Command::Members(CreateJoinToken { secret_hash: token, expires_ms: now_ms + 60_000, created_by, now_ms })],
@@ -156,9 +158,12 @@ pub(crate) fn run_of(state: &mut State, blobs: std::ops::Range<u128>) -> EventId
 fn reports_of_a_large_run_reach_all_its_transfers_in_order() {
     let mut state = with_folder(cluster(Vec::new()), 0);
     let event = run_of(&mut state, 1..21);
-    let (node, session, worker) = (NodeId(1), SessionId(1), WorkerId(1));
+    let node = NodeId(1);
+    let session = SessionId(1);
+    let worker = WorkerId(1);
     for (attempt, end) in [(1, WorkEnd::Returned), (2, WorkEnd::Done)] {
-        let (kind, result) = ("send".to_owned(), StepResult::Succeeded { detail: String::new() });
+        let kind = "send".to_owned();
+        let result = StepResult::Succeeded { detail: String::new() };
         let steps = vec![StepReport { step: 0, kind, attempt, node, worker, started_ms: 1, duration_us: 1, result }];
         let results = vec![WorkResult { event, attempt, worker, steps, end }];
         apply(&mut state, [Command::Queue(Complete { node, session, results, now_ms: CREATED_MS })]);
@@ -178,8 +183,12 @@ fn the_reports_of_a_run_do_not_wait_for_a_walk_over_all_blobs() {
         apply(&mut state, has_history.then_some(begin));
         let event = run_of(&mut state, 501..521);
         apply(&mut state, [Command::Members(RemoveMember { node: NodeId(2), now_ms: CREATED_MS })]);
-        let (node, session, worker, attempt) = (NodeId(1), SessionId(1), WorkerId(1), 1);
-        let (kind, result) = ("send".to_owned(), StepResult::Succeeded { detail: String::new() });
+        let node = NodeId(1);
+        let session = SessionId(1);
+        let worker = WorkerId(1);
+        let attempt = 1;
+        let kind = "send".to_owned();
+        let result = StepResult::Succeeded { detail: String::new() };
         let steps = vec![StepReport { step: 0, kind, attempt, node, worker, started_ms: 1, duration_us: 1, result }];
         let results = vec![WorkResult { event, attempt, worker, steps, end: WorkEnd::Done }];
         apply(&mut state, [Command::Queue(Complete { node, session, results, now_ms: CREATED_MS })]);

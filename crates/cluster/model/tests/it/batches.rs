@@ -104,7 +104,8 @@ fn the_removal_of_a_site_that_the_batch_names_rejects_it() {
     });
     state.apply(&site).unwrap();
     let send = Step::Action { kind: ActionKind::Send, settings: r#"{"type":"send","site":"bank"}"#.to_owned() };
-    let (account, kind) = (name("b"), KindPattern::parse("file.received").unwrap());
+    let account = name("b");
+    let kind = KindPattern::parse("file.received").unwrap();
     let route = Command::Routes(PutKindRoute {
         account,
         kind,

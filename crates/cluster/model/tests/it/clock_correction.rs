@@ -31,7 +31,8 @@ fn stored_at(account: &str, file: &str, blob: u128, now_ms: u64) -> Command {
 }
 
 fn fired(state: &State, due_ms: u64) -> Command {
-    let (account, kind): (AccountName, _) = (name("a"), KindPattern::parse("file.scheduled.s").unwrap());
+    let account: AccountName = name("a");
+    let kind = KindPattern::parse("file.scheduled.s").unwrap();
     let after_ms = state.schedule(&(account.clone(), kind.clone())).unwrap().0.settled_ms;
     Command::Routes(FireSchedule {
         account,
@@ -71,7 +72,8 @@ fn dates_keep_their_order_if_the_error_has_lasted_longer_than_its_size() {
 
 #[test]
 fn the_figures_of_a_future_month_join_the_current_one() {
-    let (mut state, next_month_ms) = (ahead(vec![Step::CHECKSUM]), WRONG_MS + 2 * DAY_MS);
+    let mut state = ahead(vec![Step::CHECKSUM]);
+    let next_month_ms = WRONG_MS + 2 * DAY_MS;
     apply(&mut state, [Command::Tick { now_ms: next_month_ms }, stored_at("b", "late", 51, next_month_ms)]);
     let received =
         |state: &State, at_ms| state.transfers.monthly_figures(&name("b"), Month::containing(at_ms)).received.files;

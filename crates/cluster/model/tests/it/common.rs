@@ -175,7 +175,8 @@ pub(crate) fn published(state: &mut State, account: &str, node: u64, events: Vec
 
 /// Claims up to `count` events and returns their ids.
 pub(crate) fn claimed(state: &mut State, node: u64, count: u32) -> Vec<EventId> {
-    let (node, session) = (NodeId(node), SessionId(node));
+    let session = SessionId(node);
+    let node = NodeId(node);
     let claim = Command::Queue(Claim { node, session, count, steal_after_ms: 100, now_ms: state.clock_ms() });
     match state.apply(&claim).unwrap() {
         Outcome::Claimed { leases, .. } => leases.into_iter().map(|(event, _)| event).collect(),
@@ -232,7 +233,8 @@ pub(crate) fn certificate(alias: &str, ca: &str, not_after_ms: u64) -> Certifica
 
 pub(crate) fn attributed(credential: &str, command: &Command) -> Command {
     let origin = Origin { who: "ada".to_owned(), remote: "192.0.2.7".to_owned() };
-    let (credential, command) = (credential.to_owned(), EncodedCommand::new(command));
+    let credential = credential.to_owned();
+    let command = EncodedCommand::new(command);
     Command::Attributed { origin, credential, command, now_ms: CREATED_MS }
 }
 

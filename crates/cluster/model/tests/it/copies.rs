@@ -14,7 +14,8 @@ pub(crate) fn cluster(members: u64, replicas: u64, holders: &[&[u64]]) -> State 
     state.apply(&set("Files.replicas", 1)).unwrap();
     for (holders, number) in holders.iter().zip(1..) {
         state.apply(&stored("b", &format!("f{number}"), number, holders[0])).unwrap();
-        let (blob, all) = (BlobId(number), 1..=members);
+        let blob = BlobId(number);
+        let all = 1..=members;
         for node in all.map(NodeId) {
             let command = match holders.contains(&node.0) {
                 true => Command::Contents(ReplicaAdded { blob, node }),
@@ -70,7 +71,9 @@ fn fills(state: &mut State, node: u64, is_full: bool) {
 }
 
 pub(crate) fn goes(state: &mut State, node: u64) {
-    let (node, session, reason) = (NodeId(node), SessionId(node), "test".to_owned());
+    let session = SessionId(node);
+    let node = NodeId(node);
+    let reason = "test".to_owned();
     state.apply(&NodeLost { node, session, reason, now_ms: CREATED_MS }.into()).unwrap();
 }
 
@@ -156,7 +159,8 @@ fn contents_lost_with_another_node_do_not_block_a_removal() {
 #[test]
 fn parts_of_unfinished_uploads_also_need_copies() {
     let mut state = cluster(4, 2, &[]);
-    let (account, id) = (name::<AccountName>("b"), UploadId(1));
+    let account = name::<AccountName>("b");
+    let id = UploadId(1);
     let open = Command::Uploads(OpenUpload(OpenUpload {
         account: account.clone(),
         id,

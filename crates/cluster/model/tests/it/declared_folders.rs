@@ -35,7 +35,8 @@ fn names(state: &State, folder: &str, after: Option<&str>) -> Vec<String> {
 }
 
 fn move_to(from: &str, to: &str) -> Command {
-    let (account, replaces) = (name("ann"), Replaces::Nothing);
+    let account = name("ann");
+    let replaces = Replaces::Nothing;
     Command::Files(MoveEntry(MoveEntry {
         account,
         from: path(from),
@@ -53,7 +54,8 @@ fn is_refused(state: &mut State, command: &Command) -> bool {
 
 #[test]
 fn named_folders_exist_without_being_stored() {
-    let (mut state, ann) = (declaring(), name("ann"));
+    let mut state = declaring();
+    let ann = name("ann");
     assert_eq!(names(&state, "", None), ["in", "out", "work"]);
     assert_eq!(names(&state, "out", None), ["2026"]);
     assert_eq!(state.files.usage(&ann).folders, 0);
@@ -64,7 +66,8 @@ fn named_folders_exist_without_being_stored() {
     state.apply(&sent("ann", "notes", 2, 1)).unwrap();
     assert_eq!(names(&state, "", None), ["in", "notes", "out", "work"]);
     assert_eq!(names(&state, "", Some("notes")), ["out", "work"]);
-    let (account, properties) = (ann.clone(), Vec::new());
+    let account = ann.clone();
+    let properties = Vec::new();
     let touch = ChangeProperties {
         account,
         path: "out".to_owned(),
@@ -119,7 +122,8 @@ fn a_file_does_not_slip_into_an_implied_folder_of_its_own_name() {
 
 #[test]
 fn a_file_takes_the_name_of_a_folder_that_only_a_rule_implies() {
-    let (mut state, ann) = (declaring(), name::<flotilla_model::AccountName>("ann"));
+    let mut state = declaring();
+    let ann = name::<flotilla_model::AccountName>("ann");
     let ruled = ["stored", "moved", "copied", "parent/below"].map(|folder| rule(folder, &Right::ALL));
     let rights = with("ann", vec![StoredSetting::Rights(ruled.to_vec())]);
     crate::automation::apply(&mut state, [rights, sent("ann", "a", 1, 1)]);
@@ -156,7 +160,8 @@ fn no_folder_is_implied_while_older_nodes_apply_the_log() {
 
 #[test]
 fn a_direction_gives_rights_unless_a_rule_names_the_folder() {
-    let (mut state, ann) = (declaring(), name("ann"));
+    let mut state = declaring();
+    let ann = name("ann");
     let shown = |state: &State| -> Vec<String> {
         let folders = partners::folders_of(state, &ann, &|right, path| state.allows(&ann, right, path));
         folders.iter().map(|one| format!("{} {:?} {}", one.path, one.rights, one.group.is_some())).collect()
@@ -203,7 +208,8 @@ fn a_folder_refuses_other_names_on_every_way_of_the_partner() {
 
 #[test]
 fn a_delegate_loses_a_removed_group() {
-    let (mut state, corp) = (three_nodes(), name::<GroupName>("corp"));
+    let mut state = three_nodes();
+    let corp = name::<GroupName>("corp");
     let mut delegate = crate::people_of_accounts::delegate("dora", &[]);
     if let Command::Administrators(PutAdministrator { groups, .. }) = &mut delegate {
         groups.push(corp.clone());

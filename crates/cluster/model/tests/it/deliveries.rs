@@ -59,7 +59,8 @@ fn a_delayed_duplicate_undoes_no_later_report() {
 #[test]
 fn a_trigger_in_doubt_waits_for_an_operator_and_counts_as_no_delivery() {
     let (mut state, event) = four_in_doubt();
-    let (trigger, commands) = (SendFollowUp::Trigger.position(0, 4), SendFollowUp::Commands.position(3, 4));
+    let trigger = SendFollowUp::Trigger.position(0, 4);
+    let commands = SendFollowUp::Commands.position(3, 4);
     report(&mut state, event, &[0, 1, 2, 3, commands].map(|position| (position, Delivered)));
     report(&mut state, event, &[(trigger, InDoubt)]);
     ended(&mut state, event, failed());

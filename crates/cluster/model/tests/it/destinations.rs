@@ -190,7 +190,8 @@ fn an_action_on_the_run_applies_to_its_deliveries() {
     assert_eq!(state.apply(&cancel.into()), Ok(Outcome::EventsChanged { changed: 2, refused: Vec::new() }));
     assert_eq!((states(&reloaded(&state)), statuses(&state)), (["ended"; 3], vec![GivenUp, Delivered]));
 
-    let (mut state, skip) = (half_delivered(), EventAction::Retry { steps: Some(vec![Step::CHECKSUM]) });
+    let mut state = half_delivered();
+    let skip = EventAction::Retry { steps: Some(vec![Step::CHECKSUM]) };
     assert!(refusal(&mut state, ONE, skip.clone()).contains("give the steps to that event"));
     apply(&mut state, [operate(RUN, skip)]);
     assert_eq!(claimed(&mut state, 1, 9), [RUN]);

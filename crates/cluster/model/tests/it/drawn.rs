@@ -253,7 +253,8 @@ fn any_command_of_folders() -> impl Strategy<Value = Command> {
             Command::Files(ChangeProperties(ChangeProperties { account: name(a), path: p.to_owned(), client_modified_ms: Some(5), properties, now_ms }))
         }),
         2 => (any_account(), any_path(), token(), any::<bool>(), time()).prop_map(|(a, p, token, is_deep, now_ms)| {
-            let (path, owner) = (p.to_owned(), "me".to_owned());
+            let path = p.to_owned();
+            let owner = "me".to_owned();
             let lock = Lock { path, is_deep, is_shared: false, owner, expires_ms: now_ms + 1000 };
             Command::Files(LockEntry { account: name(a), token, lock, now_ms })
         }),

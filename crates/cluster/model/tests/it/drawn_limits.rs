@@ -67,7 +67,8 @@ impl Chooser<'_> {
     }
 
     fn folders(&self) -> Vec<String> {
-        let (mut folders, account) = (vec![String::new()], name("b"));
+        let mut folders = vec![String::new()];
+        let account = name("b");
         let mut next = 0;
         while let Some(folder) = folders.get(next).cloned() {
             let below = self.state.list_folder(&account, &folder, None).filter(|(_, entry)| entry.folder().is_some());
@@ -135,12 +136,15 @@ impl Chooser<'_> {
     }
 
     fn of_run(&self, kind: u8) -> Option<Command> {
-        let (node, session, now_ms) = (NodeId(1), SessionId(1), self.state.clock_ms());
+        let node = NodeId(1);
+        let session = SessionId(1);
+        let now_ms = self.state.clock_ms();
         let is_leased = |event: &&EventRecord| matches!(event.state, EventState::Leased(_));
         let Some(event) = self.state.queue.events().values().find(is_leased) else {
             return Some(Command::Queue(Claim { node, session, count: 1, steal_after_ms: 0, now_ms }));
         };
-        let (files, is_even) = (self.state.runs.work_files(event), self.picks[2].is_multiple_of(2));
+        let files = self.state.runs.work_files(event);
+        let is_even = self.picks[2].is_multiple_of(2);
         let change = match kind {
             0..=2 => RunChange::Select { files: vec![self.file()?], adds: kind > 0 },
             3 => {
@@ -148,7 +152,8 @@ impl Chooser<'_> {
                 RunChange::Place { account: None, paths, moves: is_even, replaces: self.picks[0].is_multiple_of(3) }
             }
             4 => {
-                let (path, blob) = (path(&self.new_path()?), BlobId(self.new));
+                let path = path(&self.new_path()?);
+                let blob = BlobId(self.new);
                 let file = FileSubject { path, blob, length: 5, sha256: Sha256([1; 32]), transfer: TransferId(1) };
                 RunChange::HoldResult { result: WorkFile { account: name("b"), file }, holders: vec![node, NodeId(2)] }
             }
@@ -156,7 +161,9 @@ impl Chooser<'_> {
             6 => refused(self.one_of(0, files.iter().map(|one| one.file.blob.0).chain([0]))?),
             _ => {
                 let end = if is_even { WorkEnd::Done } else { failed() };
-                let (event, attempt, worker) = (event.id, event.attempt, WorkerId(1));
+                let attempt = event.attempt;
+                let event = event.id;
+                let worker = WorkerId(1);
                 let results = vec![WorkResult { event, attempt, worker, steps: Vec::new(), end }];
                 return Some(Command::Queue(Complete { node, session, results, now_ms }));
             }
@@ -165,7 +172,8 @@ impl Chooser<'_> {
     }
 
     fn of_operator(&self, kind: u8) -> Option<Command> {
-        let (state, now_ms) = (self.state, self.state.clock_ms());
+        let state = self.state;
+        let now_ms = self.state.clock_ms();
         let event_of_c =
             || state.queue.events().values().find(|event| event.account == name("c")).map(|event| event.id);
         Some(match kind {
@@ -216,7 +224,9 @@ fn start() -> State {
 
 /// Plays a history on two replicas, and returns the names of the rejections that occurred.
 fn play(history: Vec<Draw>) -> BTreeSet<String> {
-    let (mut state, mut restarted, mut rejections) = (start(), start(), BTreeSet::new());
+    let mut state = start();
+    let mut restarted = start();
+    let mut rejections = BTreeSet::new();
     for (draw, new) in history.into_iter().zip(1..) {
         let Some(command) = drawn(&state, draw, new) else { continue };
         let before = state.clone();
@@ -234,7 +244,8 @@ fn play(history: Vec<Draw>) -> BTreeSet<String> {
         for account in
             [name("a"), name("b")].iter().filter(|_| !matches!(command, Command::Files(EndQuarantine { .. })))
         {
-            let (old, new) = (before.files.usage(account), state.files.usage(account));
+            let old = before.files.usage(account);
+            let new = state.files.usage(account);
             assert!(
                 new.files <= old.files.max(FILES_MAX) && new.folders <= old.folders.max(limits().folders),
                 "{command:?}"

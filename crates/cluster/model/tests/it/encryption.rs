@@ -69,7 +69,8 @@ pub(crate) fn any_command_of_encryption() -> impl Strategy<Value = Command> {
 
 /// Adds rows to the tables of encryption and erasure, for the sample of a snapshot.
 pub(crate) fn fill(state: &mut State) {
-    let (file, erase) = (encrypted(1, &stored("b", "encrypted", 4000, 1)), Command::erase(CREATED_MS));
+    let file = encrypted(1, &stored("b", "encrypted", 4000, 1));
+    let erase = Command::erase(CREATED_MS);
     let convert = Command::Encryption(ChangeEncryption {
         change: EncryptionChange::Convert(vec![Conversion {
             holders: vec![NodeId(1), NodeId(2)],
@@ -151,7 +152,8 @@ fn a_file_has_its_clear_length_and_checksum_and_its_blob_has_the_stored_ones() {
 
 #[test]
 fn contents_under_an_unknown_key_or_with_other_carried_bytes_are_refused() {
-    let (mut scene, file) = (Scene::new(&[add_key(1)]), stored("b", "x", 7, 1));
+    let mut scene = Scene::new(&[add_key(1)]);
+    let file = stored("b", "x", 7, 1);
     assert_eq!(scene.refusal(&encrypted(2, &file)), Rejection::Encryption(NoSuchDataKey { number: 2 }));
     assert_eq!(scene.refusal(&carried(1, &file, 10)), Rejection::NestedCommand);
     assert_eq!(scene.refusal(&encrypted(1, &remove("x"))), Rejection::NestedCommand);
@@ -161,7 +163,8 @@ fn contents_under_an_unknown_key_or_with_other_carried_bytes_are_refused() {
 
 #[test]
 fn converted_contents_keep_their_id_and_all_their_names() {
-    let (account, replaces) = (name("b"), Replaces::Nothing);
+    let account = name("b");
+    let replaces = Replaces::Nothing;
     let copy = CopyEntry {
         account,
         from: path("x"),

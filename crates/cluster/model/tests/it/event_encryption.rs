@@ -127,7 +127,8 @@ fn limits_count_the_clear_length() {
 fn data_under_a_key_that_the_state_lacks_is_rejected() {
     let mut state = with_keys(1);
     let ids = published(&mut state, "a", 1, vec![event("order.a", Payload::new(CARD))]);
-    let (digest, unknown) = (state.digest(), encrypted(2, CARD));
+    let digest = state.digest();
+    let unknown = encrypted(2, CARD);
     let mixed = vec![event("order.a", encrypted(1, CARD)), event("order.a", unknown.clone())];
     for command in [publish("a", 1, mixed), convert(&ids, &unknown)] {
         assert_eq!(state.apply(&command), Err(NoSuchDataKey { number: 2 }.into()));

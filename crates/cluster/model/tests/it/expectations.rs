@@ -72,7 +72,8 @@ pub(crate) fn fill(state: &mut State) {
 fn judge_for(state: &mut State, account: &str, owner: &str) -> DeadlineWatch {
     let key = (name(account), daily(owner));
     loop {
-        let (now_ms, before) = (state.clock_ms(), state.digest());
+        let now_ms = state.clock_ms();
+        let before = state.digest();
         let after_ms = state.expectations.watches().get(&key).map_or(0, |watch| watch.passed_ms(now_ms));
         let versions = (state.expectations.get(&key.1).unwrap().version, 0);
         let command = advance(account, owner, Some(DeadlinePlan { versions, after_ms, times: times(after_ms + DAY) }));
@@ -104,7 +105,8 @@ fn upload(state: &mut State, path: &str, blob: u128, contents: u8) {
 }
 
 fn rename(state: &mut State, from: &str, to: &str) {
-    let (account, now_ms) = (name("b"), state.clock_ms());
+    let account = name("b");
+    let now_ms = state.clock_ms();
     apply(state, [Command::Files(MoveFile { account, from: path(from), to: path(to), overwrite: false, now_ms })]);
 }
 

@@ -24,7 +24,8 @@ fn remove(files: ArchiveSelection) -> Command {
 }
 
 fn again(transfer: u64, archived: &[u64]) -> Command {
-    let (transfer, archived) = (TransferId(transfer), archived.to_vec());
+    let transfer = TransferId(transfer);
+    let archived = archived.to_vec();
     ResubmitTransfer { transfer, archived, recorded: None, node: NodeId(1), now_ms: CREATED_MS }.into()
 }
 
@@ -125,7 +126,8 @@ fn a_file_is_archived_once_under_its_final_name_and_stops_waiting_when_it_is_del
     if let Command::Files(StoreFile(StoreFile { file, .. })) = &mut appended {
         file.condition = PutCondition::Extends(Some(Sha256([1; 32])));
     }
-    let (from, to) = (path("x.part"), path("x"));
+    let from = path("x.part");
+    let to = path("x");
     let rename = MoveEntry {
         account: name("a"),
         from,
@@ -239,7 +241,8 @@ fn a_resend_has_the_values_that_its_trigger_needs() {
     ended(&mut state, event, WorkEnd::Done);
     let event = started(&mut state, again(1, &[2]));
     let row = state.queue.events().get(&event).unwrap();
-    let (values, files) = (state.runs.values_of(row), state.runs.work_files(row));
+    let values = state.runs.values_of(row);
+    let files = state.runs.work_files(row);
     assert_eq!([values.get(&files, 0, "id"), values.get(&files, 0, "iban")], [Some("7"), None]);
     assert_eq!(state.runs.step_progress(event, 0).first_number, Some(42));
 }

@@ -38,7 +38,8 @@ fn apply(state: &mut State, command: Command) -> Result<Outcome, Rejection> {
 }
 
 fn copy(from: &str, to: &str) -> Command {
-    let (from, to) = (path(from), path(to));
+    let from = path(from);
+    let to = path(to);
     Command::Files(CopyEntry(CopyEntry {
         account: name("b"),
         from,
@@ -51,7 +52,8 @@ fn copy(from: &str, to: &str) -> Command {
 }
 
 fn relocate(account: &str, from: &str, to: &str) -> Command {
-    let (from, to) = (path(from), path(to));
+    let from = path(from);
+    let to = path(to);
     Command::Files(MoveEntry(MoveEntry {
         account: name(account),
         from,

@@ -197,7 +197,8 @@ fn keeps_step(step: Step, bytes: &str) {
 /// Covers the variants of nested values that the command samples do not contain.
 #[test]
 fn steps_and_work_ends_keep_their_encoding() {
-    let (url, key) = ("https://x/".to_owned(), Some(Sealed(vec![1, 2])));
+    let url = "https://x/".to_owned();
+    let key = Some(Sealed(vec![1, 2]));
     let plain = Webhook { url, key, timeout_ms: 9, idempotent: true, authorities_pem: None };
     keeps_step(Step::Webhook(plain.clone()), "020a68747470733a2f2f782f010201020901");
     let with_authorities = Webhook { authorities_pem: Some("PEM".to_owned()), ..plain };
@@ -219,10 +220,12 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps_command(&Command::Queue(ChangeEvents { events: Vec::new(), action, now_ms: 0 }), "1d000400");
     let paths = vec![FilePath::parse("p").unwrap()];
     keeps(RunChange::NameAtSite { site: "s".to_owned(), first: 2, paths }, "0c017302010170");
-    let (site, change) = (crate::common::name("s"), flotilla_model::SiteChange::GiveUp { outage: 2 });
+    let site = crate::common::name("s");
+    let change = flotilla_model::SiteChange::GiveUp { outage: 2 };
     keeps(RunChange::AtSite { site, change }, "1301730102");
     keeps(flotilla_model::SiteNews::Outage(flotilla_model::OutageNews::Closed { number: 3 }), "050403");
-    let (originals, results) = (OriginalFate::Moved(vec![FilePath::parse("p").unwrap()]), Some(Vec::new()));
+    let originals = OriginalFate::Moved(vec![FilePath::parse("p").unwrap()]);
+    let results = Some(Vec::new());
     keeps(RunChange::Conclude(Conclusion { originals, results, keep_ms: Some(300) }), "0d02010170010001ac02");
     let states = [DeliveryState::NotDelivered, DeliveryState::InDoubt, DeliveryState::AwaitsOperator];
     let files = (5..).zip(states).chain([(8, DeliveryState::Delivered)]).collect();

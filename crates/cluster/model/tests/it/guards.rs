@@ -74,8 +74,10 @@ pub(crate) fn numbered(number: u64) -> GuardCheck {
 fn upload(state: &mut State, account: &str, file: &str, length: u64) {
     let Command::Files(StoreFile(StoreFile { file: like, .. })) = stored(account, file, 1, 1) else { unreachable!() };
     let blob = BlobId(u128::from(state.last_transfer().0) + 1);
-    let (sha256, now_ms) = (Sha256([length as u8; 32]), state.clock_ms());
-    let (holders, node) = (state.servers().to_vec(), state.servers()[0]);
+    let sha256 = Sha256([length as u8; 32]);
+    let now_ms = state.clock_ms();
+    let holders = state.servers().to_vec();
+    let node = state.servers()[0];
     apply(state, [Command::from(FileStored { blob, length, sha256, holders, node, now_ms, ..like })]);
 }
 
@@ -349,7 +351,8 @@ proptest! {
 
     #[test]
     fn of_all_runs_with_the_same_contents_exactly_the_first_passes(moves in prop::collection::vec(any_move(), 1..60)) {
-        let (mut state, now_ms) = (guarded(), CREATED_MS);
+        let mut state = guarded();
+        let now_ms = CREATED_MS;
         // By contents, the runs that have been judged.
         let mut seen: BTreeMap<u64, Vec<EventId>> = BTreeMap::new();
         for one in moves {
@@ -359,7 +362,8 @@ proptest! {
             match one {
                 Move::Upload(length) => upload(&mut state, "a", &format!("pay{length}"), length),
                 Move::Claim(node) => {
-                    let (node, session) = (NodeId(node), SessionId(node));
+                    let session = SessionId(node);
+                    let node = NodeId(node);
                     drop(state.apply(&Command::Queue(Claim { node, session, count: 1, steal_after_ms: 0, now_ms })));
                 }
                 Move::Decide(index) => {

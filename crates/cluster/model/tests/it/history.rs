@@ -14,7 +14,8 @@ pub(crate) fn begin() -> Command {
 
 /// Puts the blob in the place of one record.
 pub(crate) fn segment(stream: Stream, sequence: u64, blob: u128, step: SegmentStep, now_ms: u64) -> Command {
-    let (first, last) = (sequence, sequence);
+    let first = sequence;
+    let last = sequence;
     let segment = Segment {
         stream,
         contents: BlobId(blob),
@@ -73,7 +74,8 @@ pub(crate) fn fill(state: &mut State) {
     };
     apply(state, [AdvanceErasures { now_ms }.into(), Command::Files(MoveEntry(rename))]);
     assert_eq!(crate::gate::reconciliation::open_ids(state).len(), 1);
-    let (limit, written) = (state.tracking.activity().len() as u64 + 19, state.history.written(Stream::Feed));
+    let limit = state.tracking.activity().len() as u64 + 19;
+    let written = state.history.written(Stream::Feed);
     let rows = vec![crate::activity::downloaded("erased", "y", 68_000, now_ms + 5); 20];
     apply(state, [set(parameter_names::MAX_ACTIVITY, limit), RecordActivity { rows, now_ms }.into()]);
     let steps = [SegmentStep::Whole, SegmentStep::Whole, SegmentStep::Stage].into_iter().zip(1..);
@@ -119,7 +121,8 @@ fn without_segments_the_oldest_records_are_given_up_at_the_bound() {
     apply(&mut state, [set(HISTORY_UNWRITTEN, 3), set(FEED_MAX, 1)]);
     upload(&mut state, 1..10);
     passes(&mut state, 1);
-    let (loss, kept) = (state.history.losses(Stream::Transfers).next().unwrap(), unwritten(&state));
+    let loss = state.history.losses(Stream::Transfers).next().unwrap();
+    let kept = unwritten(&state);
     assert_eq!((loss.cause, loss.records + 1, kept.len()), (LossCause::Overflow, kept[0], 3));
     assert_eq!((backlog(&state).records, backlog(&state).limit, state.tracking.feed().len()), (3, 3, 3));
     assert_eq!(
@@ -132,7 +135,8 @@ fn without_segments_the_oldest_records_are_given_up_at_the_bound() {
 fn a_staged_blob_takes_no_records_until_it_is_finished() {
     let mut state = cluster();
     upload(&mut state, 1..5);
-    let (before, step) = (unwritten(&state), |step| segment(Stream::Transfers, 1, 90, step, CREATED_MS));
+    let before = unwritten(&state);
+    let step = |step| segment(Stream::Transfers, 1, 90, step, CREATED_MS);
     assert_eq!(state.apply(&step(SegmentStep::Finish)), Err(Rejection::ConditionFailed));
     apply(&mut state, [step(SegmentStep::Stage)]);
     assert!(unwritten(&state) == before && state.contents.has_contents(BlobId(90)));
@@ -149,7 +153,8 @@ fn a_staged_blob_takes_no_records_until_it_is_finished() {
 fn compare_with_evicted(mut state: State, work: impl Fn(&mut State)) -> Transfer {
     apply(&mut state, [begin()]);
     let [kept, evicted] = [100, 1].map(|limit| {
-        let (mut state, id) = (state.clone(), TransferId(1));
+        let mut state = state.clone();
+        let id = TransferId(1);
         apply(&mut state, [set(MAX_TRANSFERS, limit)]);
         upload(&mut state, 50..53);
         assert_eq!(state.transfers.contains(&id), limit > 1);
@@ -216,7 +221,9 @@ fn a_schedule_changes_an_evicted_transfer_like_any_other() {
 #[test]
 fn a_rename_starts_the_route_of_an_evicted_file_that_waits() {
     let row = compare_with_evicted(awaiting_run(), |state| {
-        let (account, replaces, now_ms) = (name("a"), Replaces::Nothing, state.clock_ms());
+        let account = name("a");
+        let replaces = Replaces::Nothing;
+        let now_ms = state.clock_ms();
         let rename = MoveEntry {
             account,
             from: path("x"),

@@ -48,7 +48,9 @@ fn row(state: &State, id: u64) -> &Transfer {
 }
 
 fn rename(from: &str, to: &str) -> Command {
-    let (account, from, to) = (name("a"), path(from), path(to));
+    let account = name("a");
+    let from = path(from);
+    let to = path(to);
     Command::Files(MoveEntry(MoveEntry {
         account,
         from,
@@ -187,7 +189,9 @@ fn a_file_that_has_not_passed_its_checks_is_not_sent_after_its_event_has_ended()
     ] {
         let mut state = cluster(vec![action(Guard), action(Send)]);
         let event = arrives(&mut state, "pay", 1);
-        let (node, worker, result) = (NodeId(1), WorkerId(1), StepResult::Failed { message: "no".to_owned() });
+        let node = NodeId(1);
+        let worker = WorkerId(1);
+        let result = StepResult::Failed { message: "no".to_owned() };
         if has_passed {
             change(&mut state, event, RunChange::Guard(Box::new(crate::guards::with_id("1"))));
         }
@@ -225,7 +229,8 @@ fn the_rejection_of_a_resubmission_leaves_a_processed_transfer_processed() {
         let mut state = cluster(payment_steps());
         let first = arrives(&mut state, "pay", 1);
         ended(&mut state, first, end);
-        let (transfer, node) = (TransferId(1), NodeId(1));
+        let transfer = TransferId(1);
+        let node = NodeId(1);
         apply(
             &mut state,
             [Command::Queue(ResubmitTransfer {
@@ -250,7 +255,8 @@ fn a_scheduled_run_holds_all_its_files_under_any_name_and_lets_the_next_run_star
     let mut state = cluster(Vec::new());
     apply(&mut state, [schedule(&[ActionKind::Select, ActionKind::Hold, ActionKind::Send])]);
     apply(&mut state, [stored("a", "1", 1, 1), stored("a", "2.part", 2, 1), fire(Firing::Now)]);
-    let (event, files) = (claimed(&mut state, 1, 1)[0], vec![(path("1"), BlobId(1)), (path("2.part"), BlobId(2))]);
+    let event = claimed(&mut state, 1, 1)[0];
+    let files = vec![(path("1"), BlobId(1)), (path("2.part"), BlobId(2))];
     change(&mut state, event, RunChange::Select { files, adds: false });
     holds(&mut state, event, "why");
     assert_eq!(states(&state), [Held; 2]);
@@ -336,7 +342,9 @@ fn decisions_and_their_kind_of_change_survive_the_log() {
 fn holds_and_decisions_keep_their_encoding() {
     let decision =
         HoldDecision { is_release: true, by: "a".to_owned(), approved_by: None, comment: String::new(), at_ms: 6 };
-    let (reason, earlier, decision) = ("n".to_owned(), Some(TransferId(7)), Some(decision));
+    let reason = "n".to_owned();
+    let earlier = Some(TransferId(7));
+    let decision = Some(decision);
     let hold = Hold { event: EventId(1), attempt: 2, step: 3, continues_at: 4, reason, earlier, since_ms: 5, decision };
     assert_eq!(postcard::to_stdvec(&hold).unwrap(), [1, 2, 3, 4, 1, b'n', 1, 7, 5, 1, 1, 1, b'a', 0, 0, 6]);
     let written = release(EventId(1), 2).encode(Vec::new()).unwrap();

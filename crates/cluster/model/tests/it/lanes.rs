@@ -263,7 +263,8 @@ proptest! {
                 lane_of.insert(id, index);
             }
         }
-        let (mut served, mut total) = (vec![0u32; weights.len()], 0);
+        let mut served = vec![0u32; weights.len()];
+        let mut total = 0;
         for count in claims {
             for id in claimed(&mut state, 1, count) {
                 served[lane_of[&id]] += 1;

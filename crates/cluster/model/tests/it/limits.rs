@@ -25,7 +25,9 @@ pub(crate) fn remove(folder: &str) -> Command {
 }
 
 pub(crate) fn relocate(from: &str, to: &str) -> Command {
-    let (account, from, to) = (name("b"), path(from), path(to));
+    let account = name("b");
+    let from = path(from);
+    let to = path(to);
     Command::Files(MoveEntry(MoveEntry {
         account,
         from,
@@ -38,7 +40,10 @@ pub(crate) fn relocate(from: &str, to: &str) -> Command {
 }
 
 pub(crate) fn copy(from: &str, to: &str) -> Command {
-    let (account, from, to, replaces) = (name("b"), path(from), path(to), Replaces::FileOrFolder);
+    let account = name("b");
+    let from = path(from);
+    let to = path(to);
+    let replaces = Replaces::FileOrFolder;
     Command::Files(CopyEntry(CopyEntry {
         account,
         from,
@@ -53,7 +58,8 @@ pub(crate) fn copy(from: &str, to: &str) -> Command {
 /// Sets one property whose name and value total this many bytes.
 pub(crate) fn note(entry: &str, bytes: usize, client_modified_ms: Option<u64>) -> Command {
     let properties = vec![("p".to_owned(), bytes.checked_sub(1).map(|bytes| "v".repeat(bytes)))];
-    let (account, path) = (name("b"), entry.to_owned());
+    let account = name("b");
+    let path = entry.to_owned();
     Command::Files(ChangeProperties(ChangeProperties {
         account,
         path,
@@ -64,7 +70,8 @@ pub(crate) fn note(entry: &str, bytes: usize, client_modified_ms: Option<u64>) -
 }
 
 pub(crate) fn lock(entry: &str, token: u128, owner_bytes: usize) -> Command {
-    let (path, owner) = (entry.to_owned(), "o".repeat(owner_bytes));
+    let path = entry.to_owned();
+    let owner = "o".repeat(owner_bytes);
     let lock = Lock { path, is_deep: false, is_shared: true, owner, expires_ms: CREATED_MS + 500_000 };
     Command::Files(LockEntry { account: name("b"), token: LockToken(token), lock, now_ms: CREATED_MS })
 }
@@ -93,8 +100,11 @@ fn a_path_has_at_most_500_components_however_it_is_created() {
     let mut state = cluster(Vec::new());
     let too_deep = Rejection::Files(PathTooDeep { limit: 500 });
     apply(&mut state, [make(&chain("d", 500)), sent("b", &chain("a", 300), 1, 5), sent("b", "x", 2, 5)]);
-    let (fitting, deeper) = (format!("{}/a", chain("d", 200)), format!("{}/a", chain("d", 201)));
-    let (account, from, to) = (name("b"), path("x"), path(&chain("d", 501)));
+    let fitting = format!("{}/a", chain("d", 200));
+    let deeper = format!("{}/a", chain("d", 201));
+    let account = name("b");
+    let from = path("x");
+    let to = path(&chain("d", 501));
     for command in [
         make(&chain("d", 501)),
         sent("b", &chain("d", 501), 3, 5),
@@ -242,7 +252,10 @@ fn a_published_file_never_replaces_a_numbered_one() {
     }
     let events = [arrives(&mut state, "x", 2), arrives(&mut state, "x", 3)];
     for (event, number) in events.into_iter().zip(1011..) {
-        let (node, session, target_account, target_path) = (NodeId(1), SessionId(1), name("b"), path("x"));
+        let node = NodeId(1);
+        let session = SessionId(1);
+        let target_account = name("b");
+        let target_path = path("x");
         let publish = PublishFile { event, attempt: 1, node, session, target_account, target_path, now_ms: CREATED_MS };
         let published = Outcome::PublishedAs { path: path(&format!("x ({number})")) };
         assert_eq!(state.apply(&Command::Runs(PublishFile(publish))), Ok(published));

@@ -11,7 +11,8 @@ use crate::grants::{CLOSED, act, hash, mailed, mails, switch_on};
 const DAY_MS: u64 = 86_400_000;
 
 fn switch(is_on: bool) -> Command {
-    let (name, value) = (parameter_names::LINKS_ENABLED.to_owned(), Some(is_on.to_string()));
+    let name = parameter_names::LINKS_ENABLED.to_owned();
+    let value = Some(is_on.to_string());
     Command::set_parameter(
         ParameterChange { name, node: None, value, expected_version: None },
         String::new(),
@@ -140,7 +141,8 @@ fn rule_9_a_link_gives_one_version_and_only_while_its_maker_could_read_it() {
     let (mut state, command) = state_and_link();
     let id = mailed(&mut state, &command, 1);
     assert_eq!(obstacle_of(&state, id), None);
-    let (account, file) = (name::<AccountName>("b"), path("out/x"));
+    let account = name::<AccountName>("b");
+    let file = path("out/x");
     let rights = vec![FolderRights { folder: "out".to_owned(), rights: vec![Right::List] }];
     let disable = PutAccount { enabled: Some(false), ..PutAccount::new(account.clone(), CREATED_MS) };
     let remove = RemoveFile { account: account.clone(), path: file.clone(), expected: None };
@@ -209,7 +211,8 @@ fn rule_11_uploads_get_a_new_folder_limits_and_a_scan_and_overwrite_nothing() {
     let id = mailed(&mut state, &command, 1);
     let folder = link(&state, id).request().unwrap().folder.clone();
     assert!(state.entry(&name("a"), folder.as_str()).is_none());
-    let (first, second) = (upload(&state, id, "x", 7), upload(&state, id, "x", 14));
+    let first = upload(&state, id, "x", 7);
+    let second = upload(&state, id, "x", 14);
     apply(&mut state, [first.clone(), first, second]);
     let blob_at = |file: &str| state.file(&name("a"), &path(&format!("{folder}/{file}"))).unwrap().blob;
     assert_eq!([blob_at("x"), blob_at("x (2)")], [BlobId(7), BlobId(14)]);
@@ -244,7 +247,8 @@ fn rule_11_uploads_get_a_new_folder_limits_and_a_scan_and_overwrite_nothing() {
     }
     let command = request(&state, 1, 100);
     let id = mailed(&mut state, &command, 2);
-    let (first, second) = (upload(&state, id, "x", 21), upload(&state, id, "y", 28));
+    let first = upload(&state, id, "x", 21);
+    let second = upload(&state, id, "y", 28);
     apply(&mut state, [first]);
     assert_eq!(state.apply(&second), Err(LinkRefusal::Full { files: 0, bytes: 90 }.into()));
     apply(&mut state, [RevokeGrant { id }.into()]);

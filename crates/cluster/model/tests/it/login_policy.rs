@@ -19,7 +19,8 @@ fn at_release(release: Release) -> State {
 }
 
 fn set(parameter: &str, value: u64, now_ms: u64) -> Command {
-    let (name, value) = (parameter.to_owned(), Some(value.to_string()));
+    let name = parameter.to_owned();
+    let value = Some(value.to_string());
     Command::set_parameter(
         ParameterChange { name, node: None, value, expected_version: None },
         "ada".to_owned(),

@@ -99,7 +99,9 @@ fn shared(accounts: &[&str]) -> Command {
 }
 
 fn parameter(name: &str, value: &str) -> Command {
-    let (name, value, changed_by) = (name.to_owned(), Some(value.to_owned()), String::new());
+    let name = name.to_owned();
+    let value = Some(value.to_owned());
+    let changed_by = String::new();
     Command::set_parameter(ParameterChange { name, node: None, value, expected_version: None }, changed_by, CREATED_MS)
 }
 
@@ -109,7 +111,8 @@ fn by_hand(state: &mut State, command: &Command) {
 
 fn by_partner(state: &mut State, command: &Command) {
     let origin = Origin { who: "partner a".to_owned(), remote: String::new() };
-    let (credential, command) = (String::new(), EncodedCommand::new(command));
+    let credential = String::new();
+    let command = EncodedCommand::new(command);
     state.apply(&Command::Attributed { origin, credential, command, now_ms: CREATED_MS }).unwrap();
 }
 
@@ -202,7 +205,8 @@ fn undoing_an_emergency_of_a_route_or_service_is_recognised() {
     let as2 = |bodies: &[&str]| {
         service("as2-partner", json!({"certificates": bodies.iter().map(|body| pem(body)).collect::<String>()}))
     };
-    let (site, authorities) = (|settings| service("site", settings), "Sftp.certificateAuthorities");
+    let site = |settings| service("site", settings);
+    let authorities = "Sftp.certificateAuthorities";
     let pgp = |key: &str| service("pgp-key", json!({"public_key": key}));
     for (file, hand, expected) in [
         (schedule(false), schedule(true), "it was paused"),
@@ -265,7 +269,8 @@ fn a_removed_key_is_recognised_in_any_notation() {
         ("host_keys", "SHA256:UCUiLr7Pjs9wFFJMDByLgc3NrtdU344OgUM45wZPcIQ", format!("bank.example {key} comment")),
         ("certificates", "abcd", "SHA256:AB:CD".to_owned()),
     ] {
-        let (mut state, site) = (upgraded(), |entries: &[&str]| service("site", json!({ field: entries })));
+        let mut state = upgraded();
+        let site = |entries: &[&str]| service("site", json!({ field: entries }));
         by_hand(&mut state, &site(&[removed, "kept"]));
         by_hand(&mut state, &site(&["kept"]));
         assert!(stops(&state, &site(&[other.as_str(), "kept"])), "{field}");

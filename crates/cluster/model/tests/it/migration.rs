@@ -135,7 +135,9 @@ fn an_imported_file_starts_nothing_whatever_name_it_gets() {
     let mut state = importing();
     let command = imported("a", "in/pay.tmp", 1);
     apply(&mut state, [command.clone(), command]);
-    let (from, to, replaces) = (path("in/pay.tmp"), path("in/pay.csv"), Replaces::File);
+    let from = path("in/pay.tmp");
+    let to = path("in/pay.csv");
+    let replaces = Replaces::File;
     apply(
         &mut state,
         [Command::Files(MoveEntry(MoveEntry {
@@ -295,7 +297,8 @@ fn only_a_schedule_that_passes_files_on_runs_before_the_move() {
     let schedule = Step::Action { kind: ActionKind::Schedule, settings: r#"{"passes_on":true}"#.to_owned() };
     apply(&mut state, [route("a", "file.scheduled.s", vec![schedule, action(ActionKind::Fetch)])]);
     apply(&mut state, [flow(Flow::Moved), fire(Firing::Now)]);
-    let (event, source) = (claimed(&mut state, 1, 1)[0], Sha256([1; 32]));
+    let event = claimed(&mut state, 1, 1)[0];
+    let source = Sha256([1; 32]);
     let file = EncodedCommand::new(&stored("a", "out/statement", 1, 1));
     change(&mut state, event, RunChange::Fetched { source, name: source, version: source, modified_ms: None, file });
     // The account's own route takes every upload, but not a file that the old server has made for the partner.

@@ -40,7 +40,9 @@ fn a_command_without_an_old_form_is_written_with_named_fields() {
 #[test]
 fn a_rename_names_its_fields_only_if_it_expects_contents() {
     let rename = |expected| {
-        let (account, from, to) = (name("a"), path("x.part"), path("x"));
+        let account = name("a");
+        let from = path("x.part");
+        let to = path("x");
         Command::Files(MoveEntry(MoveEntry {
             account,
             from,
@@ -132,7 +134,8 @@ fn both_forms_of_a_state_have_the_same_rows_and_digest() {
         let file = format!("{}/tests/golden/snapshot-v{version}.bin", env!("CARGO_MANIFEST_DIR"));
         State::decode_snapshot(&mut std::fs::File::open(file).unwrap()).unwrap()
     };
-    let (old, named) = (read(18), read(19));
+    let old = read(18);
+    let named = read(19);
     assert_eq!(old.digest(), named.digest());
     assert!(
         old.partners.accounts().iter().eq(named.partners.accounts().iter())

@@ -84,7 +84,8 @@ fn an_event_cannot_be_cancelled_during_a_non_repeatable_step() {
     state.apply(&route).unwrap();
     let id = published(&mut state, "a", 1, vec![new_event("order.a")])[0];
     claimed(&mut state, 1, 1);
-    let (node, session) = (NodeId(1), SessionId(1));
+    let node = NodeId(1);
+    let session = SessionId(1);
     let begin = Command::Queue(BeginStep { event: id, attempt: 1, node, session, step: 0, now_ms: CREATED_MS });
     state.apply(&begin).unwrap();
     assert_eq!(change(&mut state, &[id], EventAction::Cancel).0, 0);

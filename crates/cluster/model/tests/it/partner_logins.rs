@@ -210,7 +210,8 @@ fn records_name_the_login_and_survive_a_snapshot() {
     let mut state = cluster();
     let Command::Files(StoreFile(mut store)) = sent_by("erp@c", stored("c", "late", 2, 1)) else { unreachable!() };
     let later_ms = CREATED_MS + 7_200_000;
-    (store.file.protocol, store.file.now_ms) = (Protocol::Sftp, later_ms);
+    store.file.protocol = Protocol::Sftp;
+    store.file.now_ms = later_ms;
     apply(
         &mut state,
         [

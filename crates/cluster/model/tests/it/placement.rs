@@ -17,7 +17,8 @@ const ONE_ZONE: Rejection = Rejection::Contents(TooFewZones { zones: 1, needed: 
 
 /// One full member for each letter, which names its zone, and a witness.
 fn cluster(zones: &str) -> State {
-    let (mut state, count) = (three_nodes(), zones.len() as u64);
+    let mut state = three_nodes();
+    let count = zones.len() as u64;
     (4..=count).for_each(|number| join(&mut state, number, MemberRole::Full));
     join(&mut state, count + 1, MemberRole::Witness);
     apply(&mut state, [begin()]);
@@ -122,13 +123,20 @@ fn zones_raise_a_single_copy_to_two() {
 #[test]
 fn parts_of_uploads_need_two_zones() {
     let mut state = cluster("aabb");
-    let (account, id, expires_ms, now_ms) = (name::<AccountName>("b"), UploadId(1), CREATED_MS + 60_000, CREATED_MS);
-    let (path, condition) = (path("whole"), PutCondition::Any);
+    let account = name::<AccountName>("b");
+    let id = UploadId(1);
+    let expires_ms = CREATED_MS + 60_000;
+    let now_ms = CREATED_MS;
+    let path = path("whole");
+    let condition = PutCondition::Any;
     let open =
         OpenUpload { account: account.clone(), id, path, length: 10, sha256: None, condition, expires_ms, now_ms };
     apply(&mut state, [Command::Uploads(OpenUpload(open))]);
     for (holders, expected) in [([1, 2], Err(ONE_ZONE)), ([2, 4], Ok(()))] {
-        let (account, blob, sha256, holders) = (account.clone(), BlobId(7), Sha256([7; 32]), nodes(&holders));
+        let account = account.clone();
+        let blob = BlobId(7);
+        let sha256 = Sha256([7; 32]);
+        let holders = nodes(&holders);
         let part = AppendToUpload { account, id, offset: 0, blob, length: 5, sha256, holders, expires_ms, now_ms };
         assert_eq!(state.apply(&Command::Uploads(AppendToUpload(part))).map(drop), expected);
     }
@@ -199,7 +207,8 @@ fn copies_are_spread_across_the_candidates() {
 #[test]
 fn the_planned_copies_are_accepted_whichever_nodes_run_or_leave() {
     for zones in ["aab", "aabb", "aaab", "aabbc"] {
-        let (count, all_running) = (zones.len() as u64, cluster(zones));
+        let count = zones.len() as u64;
+        let all_running = cluster(zones);
         for (down, replicas, leaving) in (0..1u64 << count).flat_map(|down| {
             (1..=4).flat_map(move |replicas| (0..=count).map(move |leaving| (down, replicas, leaving)))
         }) {

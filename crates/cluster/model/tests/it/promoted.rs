@@ -11,7 +11,8 @@ pub(crate) const RESERVE: NodeId = NodeId(4);
 
 pub(crate) fn with_reserve(mut state: State) -> State {
     state.apply(&state.use_formats(Release::newest(), "", CREATED_MS)).unwrap();
-    let (secret_hash, expires_ms) = (Sha256([4; 32]), CREATED_MS + 60_000);
+    let secret_hash = Sha256([4; 32]);
+    let expires_ms = CREATED_MS + 60_000;
     let token = Command::Members(CreateJoinToken {
         secret_hash,
         expires_ms,
@@ -97,7 +98,8 @@ fn only_a_forced_promotion_doubts_pending_steps_and_leaves_a_gap_in_the_reports(
     let former = with_reserve(at_work());
     for is_forced in [false, true] {
         let state = promoted(&former, is_forced, &[]);
-        let (begun, pending) = (state.queue.events().values().next().unwrap(), state.queue.events().last().unwrap());
+        let begun = state.queue.events().values().next().unwrap();
+        let pending = state.queue.events().last().unwrap();
         assert_eq!(state_name(&state, begun.id), "outcome-unknown");
         assert_eq!(recovery::waits_after_restore(&state, pending, 2), is_forced);
         assert_eq!(transfers::restore_gaps_ms(&state).len(), usize::from(is_forced));
@@ -151,7 +153,8 @@ fn notices_end_one_by_one_and_a_restored_copy_sends_none() {
     assert!(recovery::old_nodes(&copy).is_empty() && !recovery::is_only_successor_since(&copy, 0));
     let end_of =
         |state: &State, node| recovery::end_of_notices(state, |old| old.node == NodeId(node), "test", CREATED_MS);
-    let (first, outdated) = (end_of(&state, 1).unwrap(), end_of(&state, 2).unwrap());
+    let first = end_of(&state, 1).unwrap();
+    let outdated = end_of(&state, 2).unwrap();
     state.apply(&first).unwrap();
     assert!(state.apply(&outdated).is_err() && end_of(&state, 1).is_none());
     assert_eq!(recovery::old_nodes(&state).iter().map(|old| old.node).collect::<Vec<_>>(), [NodeId(2), NodeId(3)]);
@@ -177,7 +180,9 @@ fn the_stored_lists_keep_their_form() {
         r#"[{"former_cluster":"0a","node":1,"name":"n1","mesh_address":"n1:1","receipt_hashes":["hash"]}]"#;
     let mut state = three_nodes();
     for (name, text) in [(parameter_names::PROMOTIONS, PROMOTIONS), (parameter_names::OLD_NODES, OLD_NODES)] {
-        let (name, value, changed_by) = (name.to_owned(), Some(text.to_owned()), "test".to_owned());
+        let name = name.to_owned();
+        let value = Some(text.to_owned());
+        let changed_by = "test".to_owned();
         let set = Command::set_parameter(
             ParameterChange { name, node: None, value, expected_version: None },
             changed_by,

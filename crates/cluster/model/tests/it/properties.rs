@@ -34,7 +34,8 @@ fn a_snapshot_that_replaces_a_state_shares_its_unchanged_rows() {
     let read = read_beside(&earlier, &snapshot(&later));
     read.check_invariants().unwrap();
     let addresses = |state: &State, number| {
-        let (file, blob) = (state.file(&name("b"), &path(&file(number))), state.contents.get(&BlobId(number)));
+        let file = state.file(&name("b"), &path(&file(number)));
+        let blob = state.contents.get(&BlobId(number));
         (std::ptr::from_ref(file.unwrap()), std::ptr::from_ref(blob.unwrap()))
     };
     assert!((0..350).all(|number| addresses(&read, number) == addresses(&earlier, number)));
@@ -47,7 +48,8 @@ proptest! {
     fn invariants_hold_after_every_command(commands in any_history()) {
         let mut state = three_nodes();
         for command in &commands {
-            let (before, view) = (state.digest(), state.clone());
+            let before = state.digest();
+            let view = state.clone();
             let answer = state.apply(command);
             prop_assert!(state.check_invariants().is_ok(), "{:?} after {command:?}", state.check_invariants());
             prop_assert_eq!(view.digest(), before, "a view changed under {:?}", command);
@@ -74,7 +76,9 @@ proptest! {
 
     #[test]
     fn replicas_end_with_the_same_digest(commands in any_history(), cut in 0usize..120) {
-        let (mut first, mut second, mut earlier) = (three_nodes(), three_nodes(), three_nodes());
+        let mut first = three_nodes();
+        let mut second = three_nodes();
+        let mut earlier = three_nodes();
         for (index, command) in commands.iter().enumerate() {
             // The second replica decodes the command from its wire format, and is restored from a snapshot along the way.
             let decoded = flotilla_model::EncodedCommand::new(command).decode().unwrap();

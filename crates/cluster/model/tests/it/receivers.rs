@@ -264,7 +264,8 @@ fn a_group_stays_while_a_route_finds_its_receivers_in_it() {
 fn a_file_that_has_started_its_receivers_route_is_not_resent_and_a_resubmission_is_listed() {
     let mut state = bank(publishing());
     apply(&mut state, [with("a", vec![StoredSetting::ArchiveDays(Some(10))])]);
-    let (transfer, node) = (TransferId(1), NodeId(1));
+    let transfer = TransferId(1);
+    let node = NodeId(1);
     let again =
         |archived| Command::Queue(ResubmitTransfer { transfer, archived, recorded: None, node, now_ms: CREATED_MS });
     let publish = |state: &mut State, event| {

@@ -29,7 +29,8 @@ struct RecordedStep {
 fn histories() -> Vec<History> {
     let sample = std::fs::File::open(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/histories-0.9.zst")).unwrap();
     let bytes = zstd::decode_all(sample).unwrap();
-    let (mut rest, mut histories) = (bytes.as_slice(), Vec::new());
+    let mut rest = bytes.as_slice();
+    let mut histories = Vec::new();
     while !rest.is_empty() {
         let history;
         (history, rest) = postcard::take_from_bytes(rest).unwrap();

@@ -19,7 +19,8 @@ fn remove_b() -> Command {
 }
 
 fn shared(steps: Vec<Step>) -> Command {
-    let (kind, route) = (KindPattern::parse("file.received.all").unwrap(), Route { steps, ..Route::default() });
+    let kind = KindPattern::parse("file.received.all").unwrap();
+    let route = Route { steps, ..Route::default() };
     let change =
         SharedRouteChange::Put { kind, route, groups: Vec::new(), accounts: vec![name("a")], expected_version: None };
     ChangeSharedRoutes { change, now_ms: CREATED_MS }.into()
@@ -102,7 +103,8 @@ fn a_failed_event_and_an_old_version_do_not_mean_a_later_account() {
     apply(&mut state, [save(vec![publish_to("b")])]);
     let event = arrives(&mut state, "x", 1);
     ended(&mut state, event, failed());
-    let (owner, old) = (name("a"), state.queue.events().get(&event).unwrap().clone());
+    let owner = name("a");
+    let old = state.queue.events().get(&event).unwrap().clone();
     let is_later = |state: &State, route: &Route| {
         configuration::is_later_account(state, &name("b"), Some(&owner), route, old.created_ms)
     };

@@ -26,7 +26,8 @@ pub(crate) fn samples() -> Vec<Command> {
 }
 
 fn admit_reserve(state: &mut State, number: u64) -> Result<Outcome, Rejection> {
-    let (secret_hash, expires_ms) = (Sha256([number as u8; 32]), CREATED_MS + 60_000);
+    let secret_hash = Sha256([number as u8; 32]);
+    let expires_ms = CREATED_MS + 60_000;
     let token =
         Command::Members(CreateJoinToken { secret_hash, expires_ms, created_by: String::new(), now_ms: CREATED_MS });
     state.apply(&token).unwrap();
@@ -61,7 +62,8 @@ pub(crate) fn reopen(state: &mut State) {
 }
 
 fn lose(state: &mut State, node: u64) {
-    let (node, session) = (NodeId(node), SessionId(node));
+    let session = SessionId(node);
+    let node = NodeId(node);
     state.apply(&NodeLost { node, session, reason: String::new(), now_ms: CREATED_MS }.into()).unwrap();
 }
 
@@ -103,7 +105,8 @@ fn a_reserve_counts_for_no_copy_no_quorum_and_no_work() {
 fn the_possible_loss_is_zero_only_while_the_reserve_is_in_contact_and_has_everything() {
     let mut state = with_reserve();
     state.apply(&stored("b", "f", 1, 1)).unwrap();
-    let (data_digest, newest_blob) = (members::data_digest(&state), Some(BlobId(1)));
+    let data_digest = members::data_digest(&state);
+    let newest_blob = Some(BlobId(1));
     let report = ReserveReport { contact_ms: 5000, complete_ms: 5000, data_digest, newest_blob, ..Default::default() };
     answer(&mut state, RESERVE, None);
     passes(&mut state, 1000);

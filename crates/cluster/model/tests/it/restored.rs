@@ -35,7 +35,9 @@ pub(crate) fn at_work() -> State {
         state.apply(&stored("a", file, contents, 1)).unwrap();
     }
     let claimed = claimed(&mut state, 1, 2);
-    let (event, node, session) = (claimed[0], NodeId(1), SessionId(1));
+    let event = claimed[0];
+    let node = NodeId(1);
+    let session = SessionId(1);
     let begun = Command::Queue(BeginStep { event, attempt: 1, node, session, step: WEBHOOK, now_ms: CREATED_MS });
     state.apply(&begun).unwrap();
     state

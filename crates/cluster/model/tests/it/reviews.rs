@@ -25,7 +25,9 @@ fn text(parameter: &str, value: &str) -> Command {
 
 fn remind(within_days: u64) -> Command {
     let reminders = vec![Reminder { expires_ms: CREATED_MS + 30 * DAY_MS, id: 7, within_days }];
-    let (to, subject, body) = ("ann@example.org".to_owned(), "A key expires".to_owned(), "Soon.".to_owned());
+    let to = "ann@example.org".to_owned();
+    let subject = "A key expires".to_owned();
+    let body = "Soon.".to_owned();
     Command::Reviews(SendReminders { reminders, to, subject, body, now_ms: CREATED_MS })
 }
 
@@ -169,7 +171,8 @@ fn the_rule_disables_an_unused_login_and_leaves_its_account_open() {
     assert!(!login.is_enabled() && login.account.enabled);
     assert_eq!(state.audit.rows().values().next_back().unwrap().origin.who, "rule for unused logins");
 
-    let (mut applied, item) = (state.clone(), configuration::ConfigurationItem::Account(name("a")));
+    let mut applied = state.clone();
+    let item = configuration::ConfigurationItem::Account(name("a"));
     let settings = vec![StoredSetting::LoginsOnly(false)];
     let enable = Command::Partners(PutAccount(PutAccount { settings, ..PutAccount::new(name("a"), CREATED_MS) }));
     applied.apply(&enable).unwrap();
@@ -245,7 +248,8 @@ fn the_operators_get_a_mail_for_each_unused_login() {
 
 #[test]
 fn a_partners_own_factor_guards_the_password_and_each_recovery_code_works_once() {
-    let (mut state, a) = (upgraded(), name("a"));
+    let mut state = upgraded();
+    let a = name("a");
     state.apply(&switch_on("a")).unwrap();
     assert!(state.apply(&switch_on("a")).is_err());
     assert!(

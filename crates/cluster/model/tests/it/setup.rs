@@ -17,7 +17,8 @@ fn set_all(changes: Vec<ParameterChange>) -> Command {
 }
 
 fn report(node: u64, certificates: Vec<CertificateRecord>) -> Command {
-    let (node, session) = (NodeId(node), SessionId(node));
+    let session = SessionId(node);
+    let node = NodeId(node);
     ReportCertificates { node, session, certificates, now_ms: CREATED_MS }.into()
 }
 

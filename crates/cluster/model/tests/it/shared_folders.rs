@@ -29,7 +29,8 @@ fn names(state: &State, account: &str, folder: &str) -> Vec<String> {
 }
 
 fn move_to(account: &str, from: &str, to: &str) -> Command {
-    let (account, replaces) = (name(account), Replaces::FileOrFolder);
+    let account = name(account);
+    let replaces = Replaces::FileOrFolder;
     Command::Files(MoveEntry(MoveEntry {
         account,
         from: path(from),

@@ -76,7 +76,8 @@ fn providers_have_their_own_names_and_members() {
 
 #[test]
 fn an_assertion_is_accepted_once_even_after_it_is_forgotten() {
-    let (mut state, soon_ms) = (three_nodes(), CREATED_MS + 60_000);
+    let mut state = three_nodes();
+    let soon_ms = CREATED_MS + 60_000;
     state.apply(&assertion("a", soon_ms)).unwrap();
     assert_eq!(state.apply(&assertion("a", soon_ms)), Err(Rejection::ConditionFailed));
     state.apply(&Command::Tick { now_ms: soon_ms }).unwrap();

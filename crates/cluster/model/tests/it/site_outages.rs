@@ -6,7 +6,8 @@ use crate::automation::{action, apply, arrives, change, cluster, failed, service
 use crate::common::*;
 
 fn pause(reason: Option<&str>) -> Command {
-    let (reason, by) = (reason.map(str::to_owned), "ops".to_owned());
+    let reason = reason.map(str::to_owned);
+    let by = "ops".to_owned();
     Command::Integrations(PauseSite { name: name("site"), reason, by, now_ms: CREATED_MS })
 }
 

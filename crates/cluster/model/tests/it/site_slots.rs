@@ -80,7 +80,8 @@ fn free_slots_go_to_the_node_with_the_fewest_and_a_lower_limit_takes_none_away()
 #[test]
 fn delayed_requests_return_no_slot_and_set_no_limit() {
     let mut state = with_site();
-    let (late, old_limit) = (request(&state, 1, 1, [1, 0, 0]), request(&state, 2, 1, [5, 0, 5]));
+    let late = request(&state, 1, 1, [1, 0, 0]);
+    let old_limit = request(&state, 2, 1, [5, 0, 5]);
     apply(&mut state, [service("site")]);
     let newer = request(&state, 1, 2, [1, 0, 1]);
     apply(&mut state, [newer, late, old_limit]);

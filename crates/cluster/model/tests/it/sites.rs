@@ -141,7 +141,8 @@ fn the_command_that_stores_a_small_fetched_file_can_carry_its_contents() {
         command: EncodedCommand::new(&change_of(state, event, fetched(1, blob))),
     };
     assert_eq!(state.apply(&carrying(&state, 2, b"too short")), Err(Rejection::NestedCommand));
-    let (first, same_version) = (carrying(&state, 2, b"twelve bytes"), carrying(&state, 9, b"twelve bytes"));
+    let first = carrying(&state, 2, b"twelve bytes");
+    let same_version = carrying(&state, 9, b"twelve bytes");
     apply(&mut state, [first.clone(), first, same_version]);
     assert_eq!(state.contents.carried_bytes(), 12, "a version is stored once");
 }

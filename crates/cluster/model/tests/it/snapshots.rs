@@ -112,9 +112,11 @@ fn further_rows(state: &State) -> Vec<Command> {
 /// Like `filled`, after upgrading to the newest formats and adding the rows that they introduce.
 fn filled_with_folders() -> State {
     let mut state = filled();
-    let (path, owner) = ("d".to_owned(), "<me/>".to_owned());
+    let path = "d".to_owned();
+    let owner = "<me/>".to_owned();
     let lock = Lock { path, is_deep: true, is_shared: false, owner, expires_ms: CREATED_MS + 500_000 };
-    let (from, to) = (crate::common::path("d"), crate::common::path("e"));
+    let from = crate::common::path("d");
+    let to = crate::common::path("e");
     let copy = |to| {
         Command::Files(CopyEntry(CopyEntry {
             account: name("b"),
@@ -278,7 +280,8 @@ fn filled_completely() -> State {
 
 /// In the formats of release 0.9 or 0.10, a node writes the bytes that those releases write. No other old version is written.
 fn check_rewriting(state: &State, sample: &[u8]) {
-    let (version, written) = (version_of(sample), encoded(state));
+    let version = version_of(sample);
+    let written = encoded(state);
     assert_eq!(
         version_of(&written),
         match version {

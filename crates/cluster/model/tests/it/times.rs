@@ -53,7 +53,8 @@ fn delay_ms(state: &State, event: EventId) -> u64 {
 
 #[test]
 fn delays_grow_and_are_the_same_on_every_node() {
-    let (mut first, mut second) = (three_nodes(), three_nodes());
+    let mut first = three_nodes();
+    let mut second = three_nodes();
     let mut delays = Vec::new();
     for state in [&mut first, &mut second] {
         let id = published(state, "a", 1, vec![new_event("order.a")])[0];

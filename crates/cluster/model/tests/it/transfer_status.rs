@@ -68,7 +68,8 @@ fn selected_files_share_the_state_of_their_run_until_it_succeeds() {
     apply(&mut state, [operate(event, EventAction::Resolve(ResolveAnswer::Happened))]);
     claimed(&mut state, 1, 1);
     end(&mut state, event, WorkEnd::Done);
-    let (resumed, processed) = (("resumed", InProgress), ("processed", Processed));
+    let resumed = ("resumed", InProgress);
+    let processed = ("processed", Processed);
     let failures = [("retrying", InProgress), resumed, ("failed", FailedSubtransmission), resumed, ("unknown", Paused)];
     assert_eq!(story(&state, 3)[2..], [&failures[..], &[resumed, processed]].concat());
     assert_eq!(row(&state, 3).standing().failure, None);
@@ -101,7 +102,8 @@ fn files_of_a_discarded_run_stay_failed_until_a_later_run_finishes_them() {
     assert_eq!(row(&state, 1).standing().failure, Some("discarded: no"));
     apply(&mut state, [route("a", "file.scheduled.purge", vec![action(ActionKind::Select)])]);
     for (kind, expected) in [("file.scheduled.purge", FailedSubtransmission), ("file.scheduled.s", Processed)] {
-        let (account, kind) = (name("a"), KindPattern::parse(kind).unwrap());
+        let account = name("a");
+        let kind = KindPattern::parse(kind).unwrap();
         apply(
             &mut state,
             [Command::Routes(FireSchedule { account, kind, firing: Firing::Now, node: NodeId(1), now_ms: CREATED_MS })],
@@ -129,7 +131,8 @@ fn a_run_that_fails_without_a_file_gets_one_row() {
     assert_eq!((row(&state, 1).path.as_str(), row(&state, 1).protocol_name()), ("(schedule s)", "schedule"));
     retry(&mut state, event);
     end(&mut state, event, WorkEnd::Done);
-    let (failed, resumed) = (("failed", Failed), ("resumed", InProgress));
+    let failed = ("failed", Failed);
+    let resumed = ("resumed", InProgress);
     assert_eq!(story(&state, 1), [failed, resumed, failed, resumed, ("processed", Processed)]);
 }
 

@@ -108,7 +108,8 @@ fn the_expected_checksum_and_the_condition_are_checked_on_completion() {
     let mut state = three_nodes();
     let mut open = open_upload("b", 1, "x", 20);
     if let Command::Uploads(OpenUpload(OpenUpload { sha256, condition, .. })) = &mut open {
-        (*sha256, *condition) = (Some(Sha256([60; 32])), PutCondition::MustNotExist);
+        *sha256 = Some(Sha256([60; 32]));
+        *condition = PutCondition::MustNotExist;
     }
     apply_all(&mut state, &[open, append("b", 1, 0, 50, 10, 1), append("b", 1, 10, 51, 10, 1)]);
     let wrong = Rejection::Uploads(UploadChecksum { actual: Sha256([61; 32]) });

@@ -81,8 +81,10 @@ fn a_leaving_member_does_not_count_and_its_zone_is_removed_with_it() {
 
 #[test]
 fn a_member_gets_its_zone_with_its_admission() {
-    let (mut state, token) = (in_zones(["a", "a", "b"]), Sha256([77; 32]));
-    let (expires_ms, created_by) = (CREATED_MS + 60_000, "root".to_owned());
+    let mut state = in_zones(["a", "a", "b"]);
+    let token = Sha256([77; 32]);
+    let expires_ms = CREATED_MS + 60_000;
+    let created_by = "root".to_owned();
     apply(
         &mut state,
         [Command::Members(CreateJoinToken { secret_hash: token, expires_ms, created_by, now_ms: CREATED_MS })],

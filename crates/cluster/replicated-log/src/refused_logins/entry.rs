@@ -67,7 +67,8 @@ impl RefusalKey {
                 known.unwrap_or_else(|| Name::Unknown(text.to_owned()))
             }
         };
-        let (address, reason) = (Some(address.to_canonical()), printable(reason, REASON_CHARACTERS_MAX));
+        let address = Some(address.to_canonical());
+        let reason = printable(reason, REASON_CHARACTERS_MAX);
         Self {
             kind,
             name,
@@ -114,7 +115,8 @@ impl RefusalKey {
 
 /// Truncates a text and escapes its line breaks, terminal controls and invisible characters.
 fn printable(text: &str, characters_max: usize) -> String {
-    let (mut shown, mut characters) = (String::new(), text.chars());
+    let mut shown = String::new();
+    let mut characters = text.chars();
     for character in characters.by_ref().take(characters_max) {
         match character {
             '"' | '\'' => shown.push(character),
@@ -139,7 +141,9 @@ mod tests {
             ("a\r\n\0\u{1b}[2J\u{202e}ä", r#""a\r\n\0\u{1b}[2J\u{202e}ä""#.to_owned()),
             (long.as_str(), format!("\"{}…\"", &long[..64])),
         ] {
-            let (kind, address, protocol) = (RefusalKind::PartnerLogin, [192, 0, 2, 7].into(), Protocol::Sftp);
+            let kind = RefusalKind::PartnerLogin;
+            let address = [192, 0, 2, 7].into();
+            let protocol = Protocol::Sftp;
             let attempt =
                 RefusedAttempt { kind, name: Some(name), address, protocol, reason: name, detail: Some(name) };
             let row = RefusalKey::new(attempt, &State::default()).row(1, 0);

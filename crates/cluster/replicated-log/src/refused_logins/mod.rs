@@ -127,7 +127,9 @@ impl RefusalLog {
 }
 
 fn log_only(row: &Activity, cause: &str) {
-    let (name, address, reason) = (row.who(), &row.remote, row.failure.as_deref());
+    let name = row.who();
+    let address = &row.remote;
+    let reason = row.failure.as_deref();
     tracing::warn!(name, address, reason, cause, "a refusal is missing from the activity log");
 }
 
@@ -151,7 +153,8 @@ mod tests {
     }
 
     fn attempt(name: &str) -> RefusedAttempt<'_> {
-        let (kind, address) = (RefusalKind::PartnerLogin, [192, 0, 2, 7].into());
+        let kind = RefusalKind::PartnerLogin;
+        let address = [192, 0, 2, 7].into();
         RefusedAttempt { kind, name: Some(name), address, protocol: Protocol::Https, reason: "wrong", detail: None }
     }
 

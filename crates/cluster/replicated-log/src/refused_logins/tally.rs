@@ -90,7 +90,8 @@ fn network(address: IpAddr) -> IpAddr {
 
 impl RefusalCounts {
     pub(super) fn new(now: Instant) -> Self {
-        let (counts, waiting) = (HashMap::new(), VecDeque::new());
+        let counts = HashMap::new();
+        let waiting = VecDeque::new();
         Self { window: Window::new(now), counts, counts_by_detail: Default::default(), counted_since: now, waiting }
     }
 
@@ -171,7 +172,8 @@ mod tests {
     use crate::RefusalKind;
 
     fn entry(name: Name, address: u32) -> RefusalKey {
-        let (kind, address) = (RefusalKind::PartnerLogin, Some(IpAddr::from(address.to_be_bytes())));
+        let kind = RefusalKind::PartnerLogin;
+        let address = Some(IpAddr::from(address.to_be_bytes()));
         RefusalKey { kind, name, address, protocol: Protocol::Sftp, reason: "wrong password".to_owned(), detail: None }
     }
 
@@ -187,7 +189,9 @@ mod tests {
     /// Simulates twenty refusals per second for twenty minutes. Returns the rows and the peak queue length.
     fn flood(is_writing: bool, next: fn(u32) -> RefusalKey) -> (Vec<Activity>, usize) {
         let start = Instant::now();
-        let (mut tally, mut rows, mut waiting_max) = (RefusalCounts::new(start), Vec::new(), 0);
+        let mut tally = RefusalCounts::new(start);
+        let mut rows = Vec::new();
+        let mut waiting_max = 0;
         for second in 0..1200 {
             let now = start + Duration::from_secs(second.into());
             (0..20).for_each(|number| tally.add(next(second * 20 + number), now, second.into()));
@@ -234,7 +238,8 @@ mod tests {
 
     #[test]
     fn the_longest_rows_fit_into_a_command() {
-        let (now, long) = (Instant::now(), "x".repeat(4000));
+        let now = Instant::now();
+        let long = "x".repeat(4000);
         let mut tally = RefusalCounts::new(now);
         for number in 0..200 {
             let entry = entry(Name::Unknown(long.clone()), number);

@@ -90,7 +90,9 @@ impl RecentLines {
             Span::After(start_us) => Box::new(lines.iter().filter(move |line| line.at_us > start_us)),
         };
         let mut fitting = fitting.filter(|line| wanted(line));
-        let (mut found, mut bytes, mut has_more) = (Vec::new(), 0, false);
+        let mut found = Vec::new();
+        let mut bytes = 0;
+        let mut has_more = false;
         for line in fitting.by_ref() {
             bytes += line.cost_bytes();
             if found.len() == limit || bytes > ANSWER_BYTES_MAX {

@@ -56,7 +56,8 @@ impl Span {
 
     /// A child of a trace's root span, which may have been created on another node.
     fn below_root(shared: &Arc<Shared>, trace: Trace, is_remote: bool, name: &'static str, kind: SpanKind) -> Self {
-        let (id, parent) = (shared.new_span_id(), ParentSpan { id: trace.root(), is_remote });
+        let id = shared.new_span_id();
+        let parent = ParentSpan { id: trace.root(), is_remote };
         Self::open(shared, trace.id(), id, parent, name, kind, flotilla_clock::now())
     }
 
@@ -77,7 +78,8 @@ impl Span {
         started: SystemTime,
     ) -> Self {
         let attributes = shared.common_attributes();
-        let (shared, links) = (Arc::clone(shared), SpanLinks::default());
+        let shared = Arc::clone(shared);
+        let links = SpanLinks::default();
         let open = OpenSpan { shared, trace, id, parent, kind, name, started, attributes, links };
         Self(Some(Box::new(open)))
     }

@@ -105,8 +105,8 @@ fn node_of(span: &SpanData) -> Option<Value> {
 #[tokio::test]
 async fn a_file_has_one_trace_on_all_nodes() {
     let receiver = Receiver::default();
-    let (first, second) =
-        (receiver.telemetry_of(1, 1.0, Limits::default()), receiver.telemetry_of(2, 1.0, Limits::default()));
+    let first = receiver.telemetry_of(1, 1.0, Limits::default());
+    let second = receiver.telemetry_of(2, 1.0, Limits::default());
 
     let mut taken = first.tracer().upload(&upload(BLOB));
     taken.store().end();
@@ -205,7 +205,8 @@ async fn a_disabled_tracer_does_nothing() {
 async fn all_nodes_sample_the_same_traces() {
     let receiver = Receiver::default();
     let limits = Limits { queue: 10_000, ..Limits::default() };
-    let (first, second) = (receiver.telemetry_of(1, 0.25, limits), receiver.telemetry_of(2, 0.25, limits));
+    let first = receiver.telemetry_of(1, 0.25, limits);
+    let second = receiver.telemetry_of(2, 0.25, limits);
     let blobs = (0..1000).map(|number| {
         let random = Trace::of_event(1, EventId(number)).id().to_bytes();
         BlobId(u128::from_be_bytes(random))

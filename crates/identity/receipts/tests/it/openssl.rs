@@ -45,7 +45,8 @@ fn a_receipt_verifies_until_a_byte_of_its_statement_or_signature_is_changed() {
     let mut scene = Scene::new();
     scene.store(upload("Bestellung ä.csv", 1));
     let signer = replace_key(&mut scene, &secrets());
-    let (receipt, certificate) = (receipt(&scene, &signer), signer.certificate_pem());
+    let receipt = receipt(&scene, &signer);
+    let certificate = signer.certificate_pem();
     assert_eq!(verified(&receipt, &certificate), Some(scene.read(FIRST, &Reader::Administrator)));
     let place = |text: &str| receipt.windows(text.len()).position(|window| window == text.as_bytes()).unwrap();
     for at in [place("flotilla receipt 1"), place("010101"), place("completed"), receipt.len() - 1] {
@@ -57,11 +58,13 @@ fn a_receipt_verifies_until_a_byte_of_its_statement_or_signature_is_changed() {
 
 #[test]
 fn the_certificate_depends_only_on_the_key_and_old_receipts_stay_valid() {
-    let (mut scene, secrets) = (Scene::new(), secrets());
+    let mut scene = Scene::new();
+    let secrets = secrets();
     scene.store(upload("order.csv", 1));
     assert!(matches!(Signer::open(&scene.state, &secrets), Err(SigningError::NoKey)));
     let signer = replace_key(&mut scene, &secrets);
-    let (old, old_certificate) = (receipt(&scene, &signer), signer.certificate_pem());
+    let old = receipt(&scene, &signer);
+    let old_certificate = signer.certificate_pem();
 
     let mut snapshot = Vec::new();
     scene.state.encode_snapshot(&mut snapshot).unwrap();
@@ -70,7 +73,8 @@ fn the_certificate_depends_only_on_the_key_and_old_receipts_stay_valid() {
     assert!(matches!(Signer::open(&restored, &self::secrets()), Err(SigningError::Unsealed)));
 
     let signer = replace_key(&mut scene, &secrets);
-    let (new, new_certificate) = (receipt(&scene, &signer), signer.certificate_pem());
+    let new = receipt(&scene, &signer);
+    let new_certificate = signer.certificate_pem();
     let both = format!("{old_certificate}{new_certificate}");
     for (certificates, expected) in
         [(old_certificate, [true, false]), (new_certificate, [false, true]), (both, [true, true])]

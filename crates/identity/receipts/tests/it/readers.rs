@@ -67,7 +67,8 @@ fn a_partner_learns_no_other_names_and_no_errors() {
         (fetched, "bob", vec!["\"ann\"", "192.0.2.1", "source_transfer", "10.0.0.5"]),
     ];
     for (record, account, secrets) in cases {
-        let (whole, own) = (scene.read(record, &Reader::Administrator), scene.read(record, &partner(account)));
+        let whole = scene.read(record, &Reader::Administrator);
+        let own = scene.read(record, &partner(account));
         assert_eq!(own["outcome"], "failed");
         for secret in secrets {
             assert!(whole.to_string().contains(secret) && !own.to_string().contains(secret), "{secret}: {own}");

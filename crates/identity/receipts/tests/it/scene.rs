@@ -70,7 +70,8 @@ pub(crate) fn download(account: &str) -> Activity {
 }
 
 pub(crate) fn report(result: StepResult) -> StepReport {
-    let (kind, worker) = ("send".to_owned(), WorkerId(1));
+    let kind = "send".to_owned();
+    let worker = WorkerId(1);
     StepReport { step: 0, kind, attempt: 1, node: NODE, worker, started_ms: NOW_MS, duration_us: 7, result }
 }
 
@@ -81,7 +82,9 @@ pub(crate) struct Scene {
 impl Scene {
     pub(crate) fn new() -> Self {
         let mut scene = Self { state: State::default() };
-        let (mesh_address, admin_url, transfer_url) = ("node1:1".to_owned(), String::new(), String::new());
+        let mesh_address = "node1:1".to_owned();
+        let admin_url = String::new();
+        let transfer_url = String::new();
         let authority =
             Authority { fingerprint: "ca".to_owned(), certificate_pem: "PEM".to_owned(), node: None, added_ms: NOW_MS };
         scene.apply(Command::Members(CreateCluster {
@@ -128,7 +131,8 @@ impl Scene {
     /// `ann` has uploaded a file, and a worker has claimed event 1 with these steps.
     pub(crate) fn running(steps: Vec<Step>) -> Self {
         let mut scene = Self::new();
-        let (account, kind) = (name("ann"), KindPattern::parse("file.received").unwrap());
+        let account = name("ann");
+        let kind = KindPattern::parse("file.received").unwrap();
         scene.apply(Command::Routes(PutKindRoute {
             account,
             kind,
@@ -176,7 +180,10 @@ impl Scene {
     }
 
     pub(crate) fn change(&mut self, change: RunChange) {
-        let (event, attempt, node, session) = (EventId(1), self.attempt(), NODE, SESSION);
+        let event = EventId(1);
+        let attempt = self.attempt();
+        let node = NODE;
+        let session = SESSION;
         self.apply(Command::Runs(ChangeRun(ChangeRun {
             event,
             attempt,

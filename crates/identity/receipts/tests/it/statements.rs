@@ -214,7 +214,8 @@ fn an_as2_receipt_is_offered_with_its_transfer() {
     assert_eq!(gaps(&scene.read(Record::Transfer(2), &Administrator)), ["as2-removed"]);
 
     scene.apply(Command::History(BeginHistory { now_ms: NOW_MS }));
-    let (name, value) = (parameter_names::MAX_TRANSFERS.to_owned(), Some("1".to_owned()));
+    let name = parameter_names::MAX_TRANSFERS.to_owned();
+    let value = Some("1".to_owned());
     let change = ParameterChange { name, node: None, value, expected_version: None };
     scene.apply(Command::set_parameter(change, "test".to_owned(), NOW_MS));
     scene.store(upload("later.csv", 3));
@@ -241,7 +242,9 @@ fn an_as2_receipt_is_offered_with_its_transfer() {
         damage: None,
     };
     let new = Some(NewSegment { segment, sha256: Sha256([6; 32]), holders: vec![NodeId(1)] });
-    let (stream, replaced, step) = (Stream::As2, Vec::new(), SegmentStep::Whole);
+    let stream = Stream::As2;
+    let replaced = Vec::new();
+    let step = SegmentStep::Whole;
     let change = Box::new(SegmentChange { stream, first: 1, last: 1, replaced, new, expired_ms: 0, step });
     scene.apply(RecordSegment { change, now_ms: NOW_MS }.into());
     assert!(Listing::of_transfers(records(&scene.state), &partner("ann"), &ListingQuery::default()).is_incomplete);

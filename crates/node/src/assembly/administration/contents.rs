@@ -56,7 +56,8 @@ impl ContentSource for Contents {
 
     fn restore<'a>(&'a self, content: &'a NewContent, bytes: ContentStream) -> BoxFuture<'a, Result<u64, ApiError>> {
         Box::pin(async move {
-            let (&NewContent { id, sha256, length }, state) = (content, self.log.latest().await?.state);
+            let &NewContent { id, sha256, length } = content;
+            let state = self.log.latest().await?.state;
             if state.contents.clear_digest(id).is_some_and(|known| known != (length, sha256)) {
                 return Err(flotilla_model::Rejection::Contents(flotilla_model::BlobTaken { blob: id }).into());
             }
@@ -74,8 +75,8 @@ impl ContentSource for Contents {
                 gathered_max: 0,
             };
             let stored = self.files.upload(request, bytes).await.map_err(not_stored)?;
-            let (encrypted, holders) =
-                (stored.encryption.as_ref().map(|one| (blob, one.ciphertext)), stored.nodes.clone());
+            let encrypted = stored.encryption.as_ref().map(|one| (blob, one.ciphertext));
+            let holders = stored.nodes.clone();
             let staged = StageLateContents { contents: id, length, sha256, encrypted, holders, now_ms: now_ms() };
             Ok(self.log.propose(Command::Recovery(RecoveryCommand::StageLateContents(staged))).await?.index)
         })

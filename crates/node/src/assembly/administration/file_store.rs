@@ -74,7 +74,9 @@ impl AdministratorsFiles {
 impl FileStore for AdministratorsFiles {
     fn store(&self, order: FileOrder, bytes: ContentStream) -> BoxFuture<'_, Result<FileSaved, ApiError>> {
         Box::pin(async move {
-            let (node, blob, started_ms) = (self.partners.node, BlobId(new_id()), now_ms());
+            let node = self.partners.node;
+            let blob = BlobId(new_id());
+            let started_ms = now_ms();
             if !self.partners.state().members.get(&node).is_some_and(Member::is_full) {
                 return Err(ApiError::new(Code::Unavailable, "a witness or a reserve takes no files")
                     .remedy("use another node"));
@@ -82,7 +84,9 @@ impl FileStore for AdministratorsFiles {
             let command = |stored: &flotilla_files::StoredBlob| {
                 let FileOrder { account, account_created_ms, path, modified_ms, protocol, remote, condition, .. } =
                     order.clone();
-                let (length, sha256, holders) = (stored.length, stored.sha256, stored.nodes.clone());
+                let length = stored.length;
+                let sha256 = stored.sha256;
+                let holders = stored.nodes.clone();
                 let now_ms = now_ms();
                 let file = FileStored {
                     account,

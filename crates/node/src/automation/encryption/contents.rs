@@ -60,9 +60,12 @@ struct Failures {
 
 impl Automation {
     pub(in crate::automation) async fn convert_contents(self) {
-        let (mut scan, mut failures, mut keys) = (self.passes.resume(CONVERSION), Failures::default(), None);
+        let mut scan = self.passes.resume(CONVERSION);
+        let mut failures = Failures::default();
+        let mut keys = None;
         loop {
-            let (state, passes) = (self.log.view().state, scan.finished_passes);
+            let state = self.log.view().state;
+            let passes = scan.finished_passes;
             let left = encryption::left_to_convert(&state).contents;
             let is_idle = left == 0 || state.members.is_handed_over() || !BlobWorkers::of(&state).contains(self.node);
             let digest = state.encryption.data_keys().digest();
@@ -114,7 +117,9 @@ impl Automation {
 
     /// Converts the first blobs with one command, and returns how many it has tried.
     async fn convert_batch(&self, batch: Vec<BlobId>, failures: &mut Failures) -> usize {
-        let (started, mut tried, mut done) = (Instant::now(), 0, Vec::new());
+        let started = Instant::now();
+        let mut tried = 0;
+        let mut done = Vec::new();
         let blobs = stream::iter(batch).take_while(|_| std::future::ready(started.elapsed() < BATCH_TIME));
         let mut results = blobs.map(|blob| async move { (blob, self.convert(blob).await) }).buffered(SMALL_AT_A_TIME);
         while let Some((blob, result)) = results.next().await {
@@ -165,7 +170,8 @@ impl Automation {
     async fn convert(&self, from: BlobId) -> Result<Option<Converted>> {
         self.files.background_rate().acquire(OVERHEAD_BYTES).await;
         let Some((location, request)) = self.plan_conversion(from)? else { return Ok(None) };
-        let (to, download) = (request.blob, self.files.read_contents(location, ByteRange::ALL).await?);
+        let to = request.blob;
+        let download = self.files.read_contents(location, ByteRange::ALL).await?;
         let paced = download.chunks.then(|chunk| async move {
             self.files.background_rate().acquire(chunk.as_ref().map_or(0, |chunk| chunk.len() as u64)).await;
             chunk
@@ -184,7 +190,8 @@ impl Automation {
         else {
             return Ok(None);
         };
-        let (free_bytes, needed_bytes) = (self.files.store().free_bytes()?, length.saturating_add(FREE_BYTES_MIN));
+        let free_bytes = self.files.store().free_bytes()?;
+        let needed_bytes = length.saturating_add(FREE_BYTES_MIN);
         ensure!(free_bytes >= needed_bytes, "the disk has {free_bytes} free bytes, but {needed_bytes} are needed");
         let blob = BlobId(new_id());
         let ReplicaPlan { replicas, mut candidates } = ReplicaPlan::plan(&state, self.node, blob)?;

@@ -67,9 +67,13 @@ impl Automation {
 
     /// Makes one pass over the events, and returns the pause before the next.
     async fn convert_all_events(&self) -> Duration {
-        let (mut after, mut count, mut first_failure) = (EventId(0), 0, None);
+        let mut after = EventId(0);
+        let mut count = 0;
+        let mut first_failure = None;
         while self.is_primary() {
-            let (state, keyring, started) = (self.log.view().state, self.files.keyring().clone(), Instant::now());
+            let state = self.log.view().state;
+            let keyring = self.files.keyring().clone();
+            let started = Instant::now();
             if encryption::left_to_convert(&state).events == 0 {
                 break;
             }
@@ -118,7 +122,8 @@ mod tests {
 
     /// A cluster that journals these events in clear and then switches encryption on.
     fn switched_on(data: &[Payload]) -> (State, Keyring) {
-        let (mut state, account) = (State::default(), AccountName::parse("ann").unwrap());
+        let mut state = State::default();
+        let account = AccountName::parse("ann").unwrap();
         state
             .apply(&Command::Members(CreateCluster { id: 7, name: "test".to_owned(), parameters: vec![], now_ms: 1 }))
             .unwrap();
@@ -137,7 +142,9 @@ mod tests {
 
     /// Returns the number of commands, and the events that failed.
     fn pass(state: &mut State, keyring: &Keyring) -> (usize, Vec<EventId>) {
-        let (mut after, mut commands, mut failed) = (EventId(0), 0, Vec::new());
+        let mut after = EventId(0);
+        let mut commands = 0;
+        let mut failed = Vec::new();
         while let Batch { events, failures, last: Some(last), .. } = next_batch(state, keyring, after) {
             failed.extend(failures.iter().map(|(event, _)| *event));
             (after, commands) = (last, commands + usize::from(!events.is_empty()));

@@ -43,7 +43,8 @@ impl Automation {
     }
 
     fn key_changes(&self, state: &State) -> Vec<EncryptionChange> {
-        let (node, mut changes) = (self.node, Vec::new());
+        let node = self.node;
+        let mut changes = Vec::new();
         let stores_data = state.members.get(&node).is_some_and(Member::is_full);
         for (&number, row) in state.encryption.data_keys().iter() {
             let Some(retirement) = &row.retirement else { continue };

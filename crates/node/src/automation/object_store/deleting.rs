@@ -35,7 +35,8 @@ struct DeletionPass {
 impl DeletionPass {
     /// Searches one page, and returns the due objects by site. `None` during a rest.
     fn search(&mut self, state: &State, now_ms: u64) -> Option<BTreeMap<IntegrationName, Vec<BlobId>>> {
-        let (rules, erasure) = (store_rules(state, now_ms), state.encryption.erasure());
+        let rules = store_rules(state, now_ms);
+        let erasure = state.encryption.erasure();
         let mut batch: BTreeMap<IntegrationName, Vec<BlobId>> = BTreeMap::new();
         if std::mem::replace(&mut self.erasure, erasure.number) != erasure.number && erasure.objects < erasure.number {
             self.scan.begin_here();

@@ -60,7 +60,9 @@ impl MovePass {
 
     /// Searches one page. `None` during a rest.
     fn search(&mut self, state: &State, rules: &[StoreRule], node: NodeId) -> Option<Batch> {
-        let (planner, task, mut batch) = (MovePlanner::new(state, rules, node, now_ms()), self.task, Batch::new());
+        let planner = MovePlanner::new(state, rules, node, now_ms());
+        let task = self.task;
+        let mut batch = Batch::new();
         let pick = |blob: BlobId, row: &BlobRecord| match planner.rule_for(task, blob, row) {
             None => Pick::Skip,
             Some(position) if self.paused.contains_key(&rules[position].name) => {
@@ -153,7 +155,8 @@ impl Automation {
         if rules.iter().all(|rule| pass.paused.contains_key(&rule.name)) {
             return (pass, false);
         }
-        let (own_rules, node) = (Arc::clone(&rules), self.node);
+        let own_rules = Arc::clone(&rules);
+        let node = self.node;
         let searching = spawn_blocking(move || (pass.search_pages(&state, &own_rules, node), pass));
         let (batch, mut pass) = match searching.await.map_err(JoinError::try_into_panic) {
             Ok(searched) => searched,
@@ -175,7 +178,8 @@ impl Automation {
         let moves = batch.into_iter().map(|(position, blobs)| async move {
             (position, self.carry_out(task, &rules[position].site, blobs).await)
         });
-        let (mut recorded, mut obstacle) = (0, None);
+        let mut recorded = 0;
+        let mut obstacle = None;
         for (position, outcome) in join_all(moves).await {
             let name = &rules[position].name;
             recorded += outcome.recorded;

@@ -111,7 +111,8 @@ impl Automation {
         let work = stream::iter(blobs)
             .for_each_concurrent(at_a_time, move |blob| async move {
                 if !batch.is_store_failing() {
-                    let (result, store) = (self.change_object(batch, blob).await, self.files.store());
+                    let result = self.change_object(batch, blob).await;
+                    let store = self.files.store();
                     batch.note(
                         blob,
                         result,
@@ -170,7 +171,8 @@ impl Automation {
         changes: Vec<(BlobId, ObjectChange)>,
     ) -> (u64, Option<anyhow::Error>) {
         let command = |(blob, change)| Command::Contents(ChangeObject { blob, change, now_ms: now_ms() });
-        let (commands, mut failure) = (changes.into_iter().map(command).collect::<Vec<Command>>(), None);
+        let commands = changes.into_iter().map(command).collect::<Vec<Command>>();
+        let mut failure = None;
         if commands.is_empty() {
             return (0, None);
         }

@@ -76,7 +76,8 @@ impl<'a> MovePlanner<'a> {
     }
 
     fn rule_to_copy(&self, blob: BlobId, row: &BlobRecord) -> Option<usize> {
-        let (state, contents) = (self.state, &self.state.contents);
+        let state = self.state;
+        let contents = &self.state.contents;
         // These checks need no lookup. Stored bytes are never fewer than the contents.
         let may_match = self.rules.iter().any(|rule| row.length >= rule.least_bytes);
         // Converting a blob would make its object useless.
@@ -84,7 +85,8 @@ impl<'a> MovePlanner<'a> {
             return None;
         }
         let id = contents.contents_of(blob);
-        let (begun_ms, (length, _)) = ((id.0 >> RANDOM_BITS) as u64, contents.clear_digest(id)?);
+        let begun_ms = (id.0 >> RANDOM_BITS) as u64;
+        let (length, _) = contents.clear_digest(id)?;
         let position = self.rules.iter().position(|rule| begun_ms <= rule.until_ms && length >= rule.least_bytes)?;
         let must_be_kept = contents.objects().contains(&blob)
             || contents.carried().contains(&blob)

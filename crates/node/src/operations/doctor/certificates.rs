@@ -91,8 +91,10 @@ mod tests {
                 node: None,
                 added_ms: 1,
             };
-            let (name, role) = (format!("ft{node}"), MemberRole::Full);
-            let (mesh_address, admin_url) = (format!("{name}:44431"), format!("https://{name}:8444"));
+            let name = format!("ft{node}");
+            let role = MemberRole::Full;
+            let mesh_address = format!("{name}:44431");
+            let admin_url = format!("https://{name}:8444");
             let transfer_url = format!("https://{name}:8443");
             let admit = Command::Members(AdmitMember(AdmitMember {
                 token,
@@ -129,16 +131,20 @@ mod tests {
             not_before_ms: info.not_before_ms,
             not_after_ms: info.not_after_ms,
         };
-        let (node, session, certificates) = (NodeId(2), SessionId(7), vec![record]);
+        let node = NodeId(2);
+        let session = SessionId(7);
+        let certificates = vec![record];
         state.apply(&Command::Trust(ReportCertificates { node, session, certificates, now_ms: 1 })).unwrap();
         state
     }
 
     #[test]
     fn a_certificate_is_verified_as_in_a_handshake() {
-        let (ours, theirs) = (authority("CA 1"), authority("CA 2"));
+        let ours = authority("CA 1");
+        let theirs = authority("CA 2");
         let alias = alias_in_force(&State::default(), NodeId(2), TlsPort::Cluster);
-        let (own, other) = (issue(&ours, &alias, 1), issue(&theirs, &alias, 2));
+        let own = issue(&ours, &alias, 1);
+        let other = issue(&theirs, &alias, 2);
         let state = state(&other);
         let now = UnixTime::now();
         let judged = |trust: &[&Authority], revoked: RevokedSerials, now: UnixTime| {

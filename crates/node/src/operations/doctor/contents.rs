@@ -60,7 +60,8 @@ fn is_held_by(state: &State, blob: BlobId, node: NodeId) -> bool {
 
 fn find(node: NodeId, consensus: &Consensus, store: &BlobStore) -> ContentFacts {
     let state = &consensus.view().state;
-    let (mut only_copies, mut copies) = (BTreeSet::new(), BTreeSet::new());
+    let mut only_copies = BTreeSet::new();
+    let mut copies = BTreeSet::new();
     for (blob, row) in state.contents.iter().filter(|(_, row)| row.holders.contains(&node)) {
         let is_lacking = !store.contains(*blob) || store.is_damaged(*blob);
         // Check the latest state too, because a file may have been deleted and swept during the scan.
@@ -99,7 +100,8 @@ mod tests {
     async fn a_late_result_serves_the_next_call_until_it_expires() {
         let lost = || ContentFacts { nowhere: Some("1 file".to_owned()), ..ContentFacts::default() };
         for (reuse, expected) in [(Duration::from_secs(3600), lost()), (Duration::ZERO, ContentFacts::default())] {
-            let (check, (finish, finished)) = (ContentCheck::default(), std::sync::mpsc::channel::<()>());
+            let check = ContentCheck::default();
+            let (finish, finished) = std::sync::mpsc::channel::<()>();
             let slow = move || finished.recv().map(|()| lost()).unwrap();
             assert!(check.result_of(slow, reuse, Duration::ZERO).await.is_err());
             finish.send(()).unwrap();

@@ -59,7 +59,8 @@ pub(super) fn of(state: &State) -> Vec<Target> {
     let providers = state.integrations.values().filter(|row| row.kind == flotilla_oidc::KIND);
     targets.extend(providers.filter_map(|row| {
         let url = row.urls.first()?.clone();
-        let ((host, port), authorities_pem) = (place_of(&url)?, Some(row.authorities_pem.clone()));
+        let (host, port) = place_of(&url)?;
+        let authorities_pem = Some(row.authorities_pem.clone());
         let authorities_pem = authorities_pem.filter(|pem| !pem.is_empty());
         let receiver = Some(Receiver { url, authorities_pem });
         Some(Target { kind: TargetKind::Integration, node: None, host, port, receiver })

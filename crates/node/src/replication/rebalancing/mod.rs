@@ -71,8 +71,9 @@ pub(super) fn removes_surplus(state: &State, node: NodeId) -> bool {
 impl Replication {
     /// Runs until the node aborts it.
     pub(crate) async fn keep_balancing(&self) {
-        let (mut planner, mut disks, started) =
-            (Planner::new(self.node, &self.passes), DiskSizes::default(), Instant::now());
+        let mut planner = Planner::new(self.node, &self.passes);
+        let mut disks = DiskSizes::default();
+        let started = Instant::now();
         let mut is_current = false;
         loop {
             // A view from before this node's start or its last batch would repeat work that is done.
@@ -122,7 +123,8 @@ impl Replication {
     /// Also publishes the status.
     fn plan(&self, planner: &mut Planner, disks: &DiskSizes, now: Duration) -> Planned {
         let state = Arc::clone(&self.consensus.view().state);
-        let (store, parameters) = (self.files.store(), parameters(&state));
+        let store = self.files.store();
+        let parameters = parameters(&state);
         let headroom_bytes = store.disk_size_bytes().unwrap_or(0) / 100 * parameters.files_disk_headroom_percent();
         let (planned, status) = planner.plan(&PlanInputs {
             state: &state,

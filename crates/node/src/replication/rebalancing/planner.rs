@@ -176,9 +176,13 @@ impl Planner {
 
     /// Counts the contents that need a copy, and returns the sets of holders whose blobs this node may have to copy.
     fn count_copies<'a>(&mut self, inputs: &PlanInputs<'a>, status: &mut RebalancingStatus) -> BTreeSet<&'a [NodeId]> {
-        let (state, layout, node) = (inputs.state, inputs.layout, self.node);
+        let state = inputs.state;
+        let layout = inputs.layout;
+        let node = self.node;
         let mut sets: BTreeSet<&[NodeId]> = BTreeSet::new();
-        let (mut repairs, mut awaited, mut missing) = (0, 0, 0);
+        let mut repairs = 0;
+        let mut awaited = 0;
+        let mut missing = 0;
         for (holders, held) in state.contents.by_holders().filter(|(holders, _)| layout.has_source(holders)) {
             let needs = layout.needs(holders);
             repairs += if needs.is_empty() { 0 } else { held.contents };
@@ -204,7 +208,8 @@ impl Planner {
         sets: &BTreeSet<&[NodeId]>,
         status: &mut RebalancingStatus,
     ) -> Option<Planned> {
-        let (layout, node) = (inputs.layout, self.node);
+        let layout = inputs.layout;
+        let node = self.node;
         if sets.is_empty() || !layout.is_present(node) {
             self.copies.idle(inputs.now_ms);
             return None;
@@ -271,7 +276,8 @@ impl Planner {
         shares: &Shares<'_>,
         status: &mut RebalancingStatus,
     ) -> Option<Planned> {
-        let (state, node) = (inputs.state, self.node);
+        let state = inputs.state;
+        let node = self.node;
         let is_new = state.members.filling_members().any(|member| member == node);
         let unfinished = state.contents.holding(|holders| holders.contains(&node) && shares.leaver(holders).is_some());
         if unfinished.bytes > UNFINISHED_BYTES_MAX {
@@ -299,13 +305,14 @@ impl Planner {
     }
 
     fn search_moves(&mut self, inputs: &PlanInputs<'_>, mut shares: Shares<'_>) -> Option<Vec<BlobId>> {
-        let (node, mut room_bytes) = (self.node, inputs.room_bytes);
+        let node = self.node;
+        let mut room_bytes = inputs.room_bytes;
         let sets = inputs.state.contents.by_holders().map(|(holders, _)| holders);
         let sets: BTreeSet<&[NodeId]> =
             sets.filter(|holders| shares.donor(node, holders, Gap::END).is_some()).collect();
         let pick = |_: BlobId, record: &BlobRecord| {
-            let (is_meant, bytes) =
-                (record.length > 0 && sets.contains(record.holders.as_slice()), record.length as f64);
+            let is_meant = record.length > 0 && sets.contains(record.holders.as_slice());
+            let bytes = record.length as f64;
             let donor = is_meant.then(|| shares.donor(node, &record.holders, Gap::END)).flatten();
             let Some(donor) = donor.filter(|donor| shares.fits(node, *donor, bytes)) else { return Pick::Skip };
             let pick = take_within(&mut room_bytes, record);

@@ -79,7 +79,9 @@ impl SimulatedCluster {
 
     pub(super) fn join(&mut self, zone: char, disk_gib: u64) {
         let node = NodeId(self.state.members.len() as u64 + 1);
-        let (secret_hash, created_by, now_ms) = (Sha256([node.0 as u8; 32]), "ada".to_owned(), self.now_ms());
+        let secret_hash = Sha256([node.0 as u8; 32]);
+        let created_by = "ada".to_owned();
+        let now_ms = self.now_ms();
         self.apply(&Command::Members(CreateJoinToken { secret_hash, expires_ms: now_ms + 1_000, created_by, now_ms }));
         self.apply(&admitted(node, Some(secret_hash)));
         self.set_zone(node.0, zone);
@@ -99,7 +101,8 @@ impl SimulatedCluster {
 
     pub(super) fn lose(&mut self, node: u64) {
         if self.planners.remove(&NodeId(node)).is_some() {
-            let (session, reason) = (SessionId(node), "test".to_owned());
+            let session = SessionId(node);
+            let reason = "test".to_owned();
             self.apply(&Command::Members(NodeLost { node: NodeId(node), session, reason, now_ms: self.now_ms() }));
         }
     }
@@ -131,9 +134,14 @@ impl SimulatedCluster {
     /// Runs one second, and returns whether any node proposed a command.
     pub(super) fn round(&mut self) -> bool {
         self.now += Duration::from_secs(1);
-        let (state, layout, now_ms) = (self.state.clone(), self.layout(), self.now_ms());
+        let state = self.state.clone();
+        let layout = self.layout();
+        let now_ms = self.now_ms();
         let disk_sizes = self.disk_sizes.clone();
-        let (mode, room_bytes, batch_bytes, now) = (self.mode, self.room_bytes, 256 * MIB, self.now);
+        let mode = self.mode;
+        let room_bytes = self.room_bytes;
+        let batch_bytes = 256 * MIB;
+        let now = self.now;
         let inputs = PlanInputs {
             state: &state,
             layout: &layout,

@@ -96,7 +96,8 @@ impl Replication {
                 });
             }
         }
-        let (mut verified, mut obstacle) = (VerifiedCopies::new(), None);
+        let mut verified = VerifiedCopies::new();
+        let mut obstacle = None;
         for (node, session, asked, answer) in join_all(requests).await {
             match answer {
                 Ok(intact) => {

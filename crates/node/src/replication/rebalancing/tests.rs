@@ -62,7 +62,9 @@ fn a_copy_is_made_in_the_zone_that_lacks_one() {
         let mut cluster = SimulatedCluster::new(zones, replicas);
         lost.iter().for_each(|node| cluster.lose(*node));
         cluster.now = Duration::from_secs(seconds);
-        let (layout, holders, allowed) = (cluster.layout(), nodes(holders), nodes(allowed));
+        let layout = cluster.layout();
+        let holders = nodes(holders);
+        let allowed = nodes(allowed);
         for blob in (0..8).map(BlobId) {
             let (helpers, reasons): (Vec<_>, Vec<_>) = layout.helpers(blob, &holders).into_iter().unzip();
             assert_eq!(reasons, needs, "{zones} {lost:?} {holders:?}");
@@ -75,7 +77,8 @@ fn a_copy_is_made_in_the_zone_that_lacks_one() {
 #[test]
 fn copy_work_is_spread_evenly() {
     for zones in ["----", "abbb"] {
-        let (layout, mut counts) = (SimulatedCluster::new(zones, 2).layout(), BTreeMap::<NodeId, u64>::new());
+        let layout = SimulatedCluster::new(zones, 2).layout();
+        let mut counts = BTreeMap::<NodeId, u64>::new();
         for blob in (0..6_000).map(BlobId) {
             *counts.entry(layout.helpers(blob, &nodes(&[1]))[0].0).or_default() += 1;
         }
@@ -181,7 +184,8 @@ fn moves_wait_while_they_are_switched_off_and_while_repair_advances() {
     let mut cluster = three_even_nodes();
     cluster.store(1, MIB, &[1]);
     cluster.join('-', 100);
-    (cluster.mode, cluster.repairs) = (RebalanceMode::Off, false);
+    cluster.mode = RebalanceMode::Off;
+    cluster.repairs = false;
     cluster.settle();
     assert_eq!(status(&cluster, 1).waits, ["Files.rebalance is off"]);
     cluster.mode = RebalanceMode::Auto;
@@ -222,7 +226,8 @@ fn random_clusters_settle_with_the_right_copies_after_random_faults() {
         }
         let count = cluster.state.members.len() as u64;
         for _ in 0..80 {
-            let (length, holders) = (MIB << draw(7), [1 + draw(2), 1 + draw(count), 1 + draw(count)]);
+            let length = MIB << draw(7);
+            let holders = [1 + draw(2), 1 + draw(count), 1 + draw(count)];
             cluster.store(1, length, &holders[..=draw(3) as usize]);
         }
         for _ in 0..12 {

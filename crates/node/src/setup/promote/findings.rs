@@ -48,7 +48,8 @@ pub struct PromotionFindings {
 impl PromotionFindings {
     /// Promotes the state in memory to find out what the new site would be like.
     pub(super) fn of(data: &ReserveData, is_forced: bool, old_nodes: Vec<OldNodeStatus>) -> Result<Self, PromoteError> {
-        let (former, progress) = (&data.replayed.state, data.folder.progress.as_ref());
+        let former = &data.replayed.state;
+        let progress = data.folder.progress.as_ref();
         let missing = missing_files(former, &data.inventory);
         let PromotedState { state, counters, report, .. } = data.promoted(is_forced, &missing)?;
         let complete_ms = progress.map(|progress| progress.complete_ms).filter(|complete_ms| *complete_ms > 0);
@@ -112,7 +113,8 @@ fn needs_operator(state: &State, event: &EventRecord) -> bool {
 fn warnings(data: &ReserveData, state: &State) -> Vec<String> {
     let ReserveFolder { identity, pki, secrets, progress, .. } = &data.folder;
     let secrets: Vec<_> = secrets.all().cloned().collect();
-    let (former, mut warnings) = (&data.replayed.state, data.replayed.damage.clone());
+    let former = &data.replayed.state;
+    let mut warnings = data.replayed.damage.clone();
     warnings.extend(unopened_data_keys(state, &secrets).into_iter().map(lost_key_warning));
     warnings.extend(unopened(state, &secrets).iter().map(|value| format!("{value} cannot be decrypted: set it again")));
     if let Some(applied) = progress.as_ref().map(|one| one.applied_index).filter(|index| *index > data.replayed.index) {
@@ -153,7 +155,8 @@ mod tests {
             (Some(5000), Some(5000), "not complete until a later time"),
             (None, Some(5000), "may have more files, or be promoted already"),
         ] {
-            let (address, state) = ("a:1".to_owned(), OldNodeState::WithoutPrimary);
+            let address = "a:1".to_owned();
+            let state = OldNodeState::WithoutPrimary;
             let warning = other_reserve(&OldNodeStatus { node: NodeId(3), address, state, complete_ms }, own_ms);
             assert!(warning.contains(words), "{warning}");
         }

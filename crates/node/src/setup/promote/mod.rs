@@ -160,7 +160,8 @@ impl PromotionPlan {
             data.promoted(findings.is_forced, &findings.missing)?;
         findings.counters = counters;
         findings.recovery = report;
-        let (name, address) = (options.config.node.name.clone(), promotion.mesh_address.clone());
+        let name = options.config.node.name.clone();
+        let address = promotion.mesh_address.clone();
         switch::stage(dir, identity.node, PeerAddress { name, address }, data.replayed.index, &state)?;
         let report = PromotionFile { promotion: promotion.clone(), findings: &findings };
         dir.write_versioned(&dir.promotion_file(), REPORT_VERSION, &report)?;

@@ -66,7 +66,8 @@ fn fill(
     check_separate(&reserve, &place.dir)?;
     let data_bytes = bytes_below(&reserve.blobs()) + 2 * bytes_below(&reserve.raft());
     let unfinished = Unfinished::begin(&place.dir, Some(data_bytes))?;
-    let (dir, log_copy) = (&unfinished.dir, unfinished.dir.root().join("raft.copy"));
+    let dir = &unfinished.dir;
+    let log_copy = unfinished.dir.root().join("raft.copy");
     let pki = protected_store(dir, &place)?;
     let replayed = copy_log(&reserve.raft(), &log_copy)?;
     folder.check_role(&replayed.state)?;
@@ -140,8 +141,10 @@ fn copy_contents(
     runtime: Handle,
     meter: &Meter,
 ) -> Result<Vec<BlobId>, PromoteError> {
-    let (state, blobs) = (&data.replayed.state, data.folder.dir.blobs());
-    let (mut writer, mut deleted) = (ContentWriter::open(target, runtime)?, Vec::new());
+    let state = &data.replayed.state;
+    let blobs = data.folder.dir.blobs();
+    let mut writer = ContentWriter::open(target, runtime)?;
+    let mut deleted = Vec::new();
     let mut put = |id: BlobId, digest: BlobDigest, bytes: &mut dyn io::Read| {
         meter.contents.fetch_add(1, Ordering::Relaxed);
         meter.bytes.fetch_add(digest.length, Ordering::Relaxed);

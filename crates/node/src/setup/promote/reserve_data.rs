@@ -40,7 +40,8 @@ impl ReserveFolder {
             return Err(PromoteError::Removed);
         }
         let pki = open_configured_store(&options.node_file, &options.config.node)?;
-        let (secrets, progress) = (pki.load_secrets()?, ReserveProgress::read(&dir).map_err(PromoteError::failed)?);
+        let secrets = pki.load_secrets()?;
+        let progress = ReserveProgress::read(&dir).map_err(PromoteError::failed)?;
         Ok(Self { options, dir, identity, pki, secrets, progress })
     }
 

@@ -26,7 +26,8 @@ impl Write for ByteCounter {
 
 /// Fails if the promotion does not fit. Returns a warning if the new site would refuse uploads.
 pub(super) fn check(data: &ReserveData) -> Result<Option<String>, PromoteError> {
-    let (state, dir) = (&data.replayed.state, &data.folder.dir);
+    let state = &data.replayed.state;
+    let dir = &data.folder.dir;
     let mut snapshot = ByteCounter(0);
     state.encode_snapshot(&mut snapshot).map_err(PromoteError::failed)?;
     let contents = data.inventory.bytes_from_log(state).map_err(PromoteError::Log)?;

@@ -57,7 +57,8 @@ pub(crate) fn finish_promotion(dir: &DataDir) -> Result<(), DataDirError> {
 }
 
 fn replace_log(raft: &Path) -> io::Result<()> {
-    let (staged, arriving) = (raft.join(STAGED), raft.join(ARRIVING));
+    let staged = raft.join(STAGED);
+    let arriving = raft.join(ARRIVING);
     if staged.try_exists()? {
         for name in files_in(raft)? {
             fs::remove_file(raft.join(name))?;

@@ -68,7 +68,8 @@ fn judge(
 impl ReserveData {
     /// Returns the answers of the old site if the promotion is allowed.
     pub(super) async fn check_allowed(&self, is_forced: bool) -> Result<Vec<OldNodeStatus>, PromoteError> {
-        let (identity, dialler) = (&self.folder.identity, addresses::dialler(&self.folder.dir));
+        let identity = &self.folder.identity;
+        let dialler = addresses::dialler(&self.folder.dir);
         let proofs = Proofs::new(&self.folder.secrets, &identity.cluster_id);
         // The reserve itself is asked too, because this folder may be a snapshot of it.
         let members: Vec<Member> =

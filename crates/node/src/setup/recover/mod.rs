@@ -168,7 +168,8 @@ impl Recovery {
     }
 
     fn plan(self, meter: &Meter, runtime: Handle) -> Result<RecoveryPlan, RecoverError> {
-        let (raft, place) = (self.survivor.dir.raft(), &self.options.new_node.place);
+        let raft = self.survivor.dir.raft();
+        let place = &self.options.new_node.place;
         let replayed = replay(&raft, self.options.stop_before, &mut |_| {}).map_err(RecoverError::Replay)?;
         let state = replayed.state.clone();
         if state.cluster().id == 0 {
@@ -242,7 +243,8 @@ fn add_findings(report: &mut RecoveryReport, findings: &Findings) {
 }
 
 fn audit_row(findings: &Findings) -> Command {
-    let (entries, files) = (findings.left_out_entries.len(), findings.missing.len());
+    let entries = findings.left_out_entries.len();
+    let files = findings.missing.len();
     let noted = Command::Audit(RecordOperation {
         operation: "cluster.recover".to_owned(),
         subject: format!("cluster {} at log index {}", findings.cluster_id, findings.log_index),

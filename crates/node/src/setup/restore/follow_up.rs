@@ -102,7 +102,8 @@ pub(in crate::setup) fn skip_counters(
     for gap in counter_gaps(state, now_ms, chosen_gap) {
         let CounterGap { account, pattern, last, skipped_until, exceeds_width } = gap;
         recovery::skip_counter(state, &account, &pattern, skipped_until);
-        let (account, next) = (account.to_string(), skipped_until.saturating_add(1));
+        let account = account.to_string();
+        let next = skipped_until.saturating_add(1);
         counters.push(ContinuedCounter { account, pattern, last_known: last, next, exceeds_width });
     }
     counters

@@ -51,7 +51,9 @@ impl Verified {
         if secrets.is_empty() {
             return Err(RestoreError::NoSecret);
         }
-        let (state, beginning, end) = (&archive.state.state, &archive.beginning, &archive.end);
+        let state = &archive.state.state;
+        let beginning = &archive.beginning;
+        let end = &archive.end;
         let missing = end.missing_contents();
         Ok(Self {
             cluster_name: beginning.cluster_name.clone(),

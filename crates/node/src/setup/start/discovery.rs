@@ -66,8 +66,10 @@ impl Discovery {
     pub(super) fn decide(&mut self, replies: &[Reply]) -> NextStep {
         assert_eq!(replies.len(), self.others().count(), "each peer was asked");
         let previous = self.epochs.take();
-        let (mut members, mut clusters, mut epochs, mut reasons) =
-            (vec![], BTreeMap::<_, Vec<_>>::new(), vec![], vec![]);
+        let mut members = vec![];
+        let mut clusters = BTreeMap::<_, Vec<_>>::new();
+        let mut epochs = vec![];
+        let mut reasons = vec![];
         for (peer, reply) in self.others().zip(replies) {
             match reply {
                 Reply::State(PeerState::Member { cluster_id, authority }) => {

@@ -77,7 +77,8 @@ impl StartOptions {
     /// Checks the options against each other. They are checked at every start, so that a mistake shows before a disk is lost.
     pub fn check(&self) -> Result<(), StartError> {
         self.init.check()?;
-        let (Peers { own, addresses, .. }, same) = (&self.peers, same_ports(&self.init.place));
+        let Peers { own, addresses, .. } = &self.peers;
+        let same = same_ports(&self.init.place);
         if !same.is_empty() {
             return Err(Obstacles(same).into());
         }
@@ -102,7 +103,8 @@ pub struct EmptyNode<'a> {
 impl<'a> EmptyNode<'a> {
     /// Refuses a folder with remains of a node, because the peers would take its answer as proof that no cluster exists.
     pub fn open(options: &'a StartOptions) -> Result<Self, StartError> {
-        let (place, peers) = (&options.init.place, &options.peers);
+        let place = &options.init.place;
+        let peers = &options.peers;
         let dir = DataDir::open_or_create(&place.dir)?;
         let lock = dir.lock()?;
         check_finished(&dir)?;

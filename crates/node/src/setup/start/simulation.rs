@@ -149,12 +149,15 @@ impl World {
     /// Hosts work in bursts, so that much can happen between two questions of one round. Purely random losses would hardly ever fool the
     /// first peer, so some strike the host that it is about to ask.
     fn run_with_faults(&mut self) {
-        let (kill_percent, loss_percent, aimed_percent) = (self.draw(10), self.draw(20), self.draw(3) * 50);
+        let kill_percent = self.draw(10);
+        let loss_percent = self.draw(20);
+        let aimed_percent = self.draw(3) * 50;
         if self.draw(4) > 0 {
             self.run_without_faults();
         }
         for _ in 0..FAULTY_BURSTS {
-            let (host, fate) = (self.draw(self.peers.len() as u64) as usize, self.draw(100));
+            let host = self.draw(self.peers.len() as u64) as usize;
+            let fate = self.draw(100);
             if fate < kill_percent {
                 self.processes[host] = Process::Down;
             } else if fate < kill_percent + loss_percent {
@@ -183,7 +186,8 @@ impl World {
 
 #[test]
 fn empty_nodes_never_create_a_second_cluster_and_form_one_unless_a_majority_is_lost() {
-    let (mut formed, mut stuck) = (0, 0);
+    let mut formed = 0;
+    let mut stuck = 0;
     for seed in 0..SEEDS {
         let mut world = World::new(seed, false);
         world.run_with_faults();

@@ -87,7 +87,8 @@ fn check_stays(state: &State, account: &AccountName, operation: &Operation) -> R
         _ => return Ok(()),
     };
     let is_declared = |path: &&FilePath| {
-        let (mut folders, path) = (state.settings_of(account).folders(), path.as_str());
+        let mut folders = state.settings_of(account).folders();
+        let path = path.as_str();
         folders.any(|folder| folder.path.as_str() == path || folder.path.folders().any(|above| above == path))
             && state.folder_exists(account, path)
     };

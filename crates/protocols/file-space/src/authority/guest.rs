@@ -100,10 +100,12 @@ impl Caller {
     ) -> Result<Self, Problem> {
         let grant = grants::guest_grant(state, id, session, now_ms()).ok_or(LinkRefusal::Over)?;
         let login = grant.link().ok_or(LinkRefusal::Over)?.login();
-        let (recipient, is_made_by_staff) = (grant.recipient.clone(), login.is_none());
+        let recipient = grant.recipient.clone();
+        let is_made_by_staff = login.is_none();
         let proof = GuestProof { grant: id, session, position, recipient, is_made_by_staff };
         proof.link(state, &grant.account)?;
-        let (login, client) = (login.unwrap_or(&grant.account).clone(), Client { protocol: Protocol::Link, address });
+        let login = login.unwrap_or(&grant.account).clone();
+        let client = Client { protocol: Protocol::Link, address };
         Ok(Self::new(partners, state, login, client, Proof::Guest(Box::new(proof))))
     }
 }

@@ -32,7 +32,9 @@ pub struct Permit {
 
 impl Clone for Permit {
     fn clone(&self) -> Self {
-        let (caller, operation, places) = (self.caller.clone(), self.operation.clone(), self.places.clone());
+        let caller = self.caller.clone();
+        let operation = self.operation.clone();
+        let places = self.places.clone();
         Self { caller, operation, state: self.state.duplicate(), places, settings: self.settings }
     }
 }
@@ -40,7 +42,8 @@ impl Clone for Permit {
 impl Permit {
     pub(super) fn new(caller: &Caller, operation: Operation, state: Arc<State>) -> Self {
         let places = operation.paths().map(|path| files::place_of(&state, &caller.account, path)).collect();
-        let (settings, state) = (settings_digest(&state), StateView::new(&caller.partners, state));
+        let settings = settings_digest(&state);
+        let state = StateView::new(&caller.partners, state);
         Self { caller: caller.clone(), operation, state, places, settings }
     }
 
@@ -138,7 +141,8 @@ impl Permit {
             let (chunks, withdrawn, permit, checked) = &mut *running;
             let paced = async {
                 let chunk = chunks.next().await?;
-                let (partners, bytes) = (&permit.caller.partners, chunk.as_ref().map_or(0, Bytes::len));
+                let partners = &permit.caller.partners;
+                let bytes = chunk.as_ref().map_or(0, Bytes::len);
                 partners.keep_pace(permit.account(), way, bytes).await;
                 // A fast transfer could finish before the next periodic check.
                 let digest = settings_digest(&partners.state());

@@ -21,7 +21,8 @@ impl<'a> Rights<'a> {
 
     /// The result does not reveal whether an entry exists in a place that the account cannot see.
     pub(super) fn check(self, operation: &Operation) -> Result<(), Problem> {
-        let (checked, path) = (self.check_rights(operation), operation.path());
+        let checked = self.check_rights(operation);
+        let path = operation.path();
         let is_change = matches!(operation, Operation::Remove(_) | Operation::Annotate(_) | Operation::Move { .. });
         let is_missing = || {
             let has_entry = path.is_empty() || self.state.entry(self.account, path).is_some();
@@ -92,7 +93,8 @@ impl<'a> Rights<'a> {
     }
 
     fn move_from(self, from: &FilePath, to: &FilePath) -> Result<(), Problem> {
-        let (source, is_file) = (from.as_str(), self.state.file(self.account, from).is_some());
+        let source = from.as_str();
+        let is_file = self.state.file(self.account, from).is_some();
         // Many clients upload under a temporary name, so the rename counts as part of the upload.
         if is_file && is_in_same_folder(from, to) && files::temporary_names(self.state).contain(from.file_name()) {
             self.within(Right::Write, source).or_else(|_| self.take_away(Right::Rename, from))?;

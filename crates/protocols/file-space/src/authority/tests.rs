@@ -43,8 +43,12 @@ fn state(rules: &str) -> State {
         let rights = Right::ALL.into_iter().zip("lrwdm".chars()).filter(|(_, letter)| letters.contains(*letter));
         FolderRights { folder: folder.to_owned(), rights: rights.map(|(right, _)| right).collect() }
     };
-    let (parameters, now_ms) = (vec![(parameter_names::FORMATS.to_owned(), Release::newest().to_string())], 1000);
-    let (enabled, quota_bytes, quota_files, expected_version) = (None, Some(Some(100)), None, None);
+    let parameters = vec![(parameter_names::FORMATS.to_owned(), Release::newest().to_string())];
+    let now_ms = 1000;
+    let enabled = None;
+    let quota_bytes = Some(Some(100));
+    let quota_files = None;
+    let expected_version = None;
     let password_hash = Some("hash".to_owned());
     let account = PutAccount {
         password: password_hash.map(Password::Hash),
@@ -88,7 +92,8 @@ fn state(rules: &str) -> State {
 
 fn operation(text: &str) -> Operation {
     let words: Vec<&str> = text.split(' ').collect();
-    let (from, replaces) = (words[1].to_owned(), if words.len() > 3 { Replaces::FileOrFolder } else { Replaces::File });
+    let from = words[1].to_owned();
+    let replaces = if words.len() > 3 { Replaces::FileOrFolder } else { Replaces::File };
     match words[0] {
         "inspect" => Operation::Inspect(from),
         "enter" => Operation::Enter(from),
@@ -110,7 +115,8 @@ fn operation(text: &str) -> Operation {
 }
 
 fn decide(state: &State, text: &str, named: &[LockToken]) -> &'static str {
-    let (account, operation) = (&ann(), operation(text).normalised(state, &ann()).unwrap());
+    let account = &ann();
+    let operation = operation(text).normalised(state, &ann()).unwrap();
     let checked = Rights::of(state, state.login(account).unwrap())
         .check(&operation)
         .and_then(|()| contents::check(state, account, &operation));
@@ -183,7 +189,8 @@ fn commands_replace_no_more_than_the_rights_allow() {
 
 #[test]
 fn a_lock_blocks_every_change_unless_its_token_is_supplied() {
-    let (mut state, token) = (state(""), LockToken(1));
+    let mut state = state("");
+    let token = LockToken(1);
     let lock =
         Lock { path: "in/a".to_owned(), is_deep: false, is_shared: false, owner: String::new(), expires_ms: 9000 };
     state.apply(&Command::Files(LockEntry { account: ann(), token, lock, now_ms: 1000 })).unwrap();

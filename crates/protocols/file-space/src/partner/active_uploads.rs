@@ -84,10 +84,13 @@ impl ActiveUploads {
     }
 
     pub(super) fn begin(&self, permit: &Permit, connection: u64) -> UploadRegistration {
-        let (key, mut known) = (key(permit), self.0.lock());
+        let key = key(permit);
+        let mut known = self.0.lock();
         known.last += 1;
-        let (id, live_attributes, stop, ended) =
-            (known.last, Arc::default(), CancellationToken::new(), CancellationToken::new());
+        let id = known.last;
+        let live_attributes = Arc::default();
+        let stop = CancellationToken::new();
+        let ended = CancellationToken::new();
         let receiving = Receiving { id, connection, attempt: None, live_attributes, stop, ended };
         known.uploads.entry(key.clone()).or_default().push(receiving.clone());
         UploadRegistration { active_uploads: self.clone(), key, receiving }

@@ -110,7 +110,8 @@ pub(super) fn row_ids(state: &State, permit: &Permit) -> Vec<UploadId> {
 
 /// Removes any of these rows that still exist.
 pub(super) async fn drop_rows(permit: &Permit, rows: impl IntoIterator<Item = UploadId>) -> Result<(), Problem> {
-    let (partners, account) = (&permit.caller().partners, permit.account());
+    let partners = &permit.caller().partners;
+    let account = permit.account();
     for id in rows {
         if partners.state().uploads.upload(account, id).is_none() {
             continue;

@@ -43,7 +43,9 @@ impl Partner {
 
 impl Listing {
     fn new(partner: &Partner, permit: Permit) -> Self {
-        let (state, account, mut parts) = (permit.state(), permit.account(), BTreeMap::new());
+        let state = permit.state();
+        let account = permit.account();
+        let mut parts = BTreeMap::new();
         for (_, row) in uploads::attempt_rows(state, account) {
             let (folder, name) = row.path.as_str().rsplit_once('/').unwrap_or(("", row.path.as_str()));
             if folder != permit.path() || parts.contains_key(name) {

@@ -129,7 +129,9 @@ impl Partner {
             permit.record(ActivityKind::Delete, None);
             return self.end_attempts(&permit).await;
         }
-        let (path, state, mut memory) = (permit.target()?, permit.state(), self.memory.lock());
+        let path = permit.target()?;
+        let state = permit.state();
+        let mut memory = self.memory.lock();
         memory.to_replace = Some(path.clone());
         let is_successor = |sent: &FilePath| {
             sent != path
@@ -153,7 +155,8 @@ impl Partner {
     }
 
     pub async fn rename(&self, from: &str, to: &str, replaces: Replaces) -> Result<(), Problem> {
-        let (from, to) = (below_the_top(from)?, below_the_top(to)?);
+        let from = below_the_top(from)?;
+        let to = below_the_top(to)?;
         let (not_removed, is_own) = {
             let mut memory = self.memory.lock();
             (memory.to_replace.take(), memory.last_stored.as_ref() == Some(&from))

@@ -61,7 +61,8 @@ impl Partner {
         if self.partners.state().transfers.get(&transfer).is_none_or(|row| row.event.is_none()) {
             return self.forget_stored(path.as_str());
         }
-        let (address, last_connection) = (self.client.address, self.partners.active_uploads.last_connection());
+        let address = self.client.address;
+        let last_connection = self.partners.active_uploads.last_connection();
         let file = RecentUpload { at: Instant::now(), transfer, attributes, address, last_connection };
         self.partners.recent_uploads.0.lock().add((self.account.clone(), path.to_string()), file);
     }

@@ -21,7 +21,8 @@ pub(super) const RESCUE_PATIENCE: Duration = Duration::from_secs(10);
 
 /// Whether another node may currently be storing the bytes of the attempt at this path.
 pub(super) fn may_be_rescued(permit: &Permit) -> bool {
-    let (state, files) = (permit.state(), &permit.caller().partners.files);
+    let state = permit.state();
+    let files = &permit.caller().partners.files;
     let Some((_, newest)) = rows_of(state, permit).max_by_key(|(id, row)| (row.created_ms, *id)) else { return false };
     let since_ms = now_ms().saturating_sub(RESCUE_PATIENCE.as_millis() as u64).max(newest.created_ms);
     let is_lost = |member: &Member| member.changed_ms >= since_ms || member.is_up() && !files.reaches(member.id);
@@ -35,7 +36,8 @@ pub async fn rescue(partners: &Partners, remains: PartialCopy) {
     let row = state.uploads.iter().find(|((_, of), row)| *of == id && row.length == LENGTH_UNKNOWN);
     let is_waiting = |account| uploads::attempt_rows(&state, account).any(|(of, row)| of == id && row.parts.is_empty());
     let Some(((account, _), row)) = row.filter(|((account, _), _)| is_waiting(account)) else { return };
-    let (account, path) = (account.clone(), row.path.clone());
+    let account = account.clone();
+    let path = row.path.clone();
     let (length, chunks) = match partners.files.open_partial_copy(remains).await {
         Ok(opened) => opened,
         Err(error) => {

@@ -149,12 +149,17 @@ mod tests {
 
     #[test]
     fn the_start_position_depends_on_the_open_mode_and_offset() {
-        let (file, part, nothing) = (file(), part(), VisibleEntry::Nothing);
-        let (plain, append) = (Mode::default(), Mode { is_append: true, ..Mode::default() });
+        let file = file();
+        let part = part();
+        let nothing = VisibleEntry::Nothing;
+        let plain = Mode::default();
+        let append = Mode { is_append: true, ..Mode::default() };
         let truncate = Mode { is_truncate: true, ..plain };
         let reported = |version, length| Some(ReportedSize { version, length });
-        let (this_part, other_part) = (Version::Part(1), Version::Part(2));
-        let (this_file, other_file) = (Version::File(Sha256([0; 32])), Version::File(Sha256([1; 32])));
+        let this_part = Version::Part(1);
+        let other_part = Version::Part(2);
+        let this_file = Version::File(Sha256([0; 32]));
+        let other_file = Version::File(Sha256([1; 32]));
         for (mode, reported, former, offset, expected) in [
             (truncate, reported(this_part, 7), &part, 3, "replace 0"),
             (plain, reported(other_file, 7), &file, 0, "replace 0"),

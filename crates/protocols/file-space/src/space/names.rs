@@ -41,7 +41,8 @@ impl Permit {
         let (Operation::Remove(path), Some(_)) = (self.operation(), self.entry()?.folder()) else {
             return Err(self.misused("remove a folder"));
         };
-        let (account, path) = (self.account().clone(), path.clone());
+        let account = self.account().clone();
+        let path = path.clone();
         self.propose(Command::Files(RemoveFolder { account, path, with_contents, now_ms: now_ms() }), Repeat::Never)
             .await?;
         self.record(ActivityKind::Delete, None);
@@ -70,8 +71,12 @@ impl Permit {
             return Err(self.misused("move or copy"));
         };
         self.entry()?;
-        let (account, replaces, target, now_ms) = (self.account().clone(), self.limit(to, *replaces), to, now_ms());
-        let (from, to) = (from.clone(), to.clone());
+        let account = self.account().clone();
+        let replaces = self.limit(to, *replaces);
+        let target = to;
+        let now_ms = now_ms();
+        let from = from.clone();
+        let to = to.clone();
         let (kind, command) = match *self.operation() {
             Operation::Copy { is_shallow, .. } => {
                 self.wait_for_copies(from.as_str(), is_shallow).await?;
@@ -148,7 +153,8 @@ impl Permit {
         properties: Vec<(String, Option<String>)>,
     ) -> Result<(), Problem> {
         let Operation::Annotate(path) = self.operation() else { return Err(self.misused("set properties")) };
-        let (account, path) = (self.account().clone(), path.clone());
+        let account = self.account().clone();
+        let path = path.clone();
         let change = ChangeProperties { account, path, client_modified_ms, properties, now_ms: now_ms() };
         self.propose(Command::Files(ChangeProperties(change)), Repeat::Harmless).await?;
         Ok(())

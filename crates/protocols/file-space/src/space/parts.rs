@@ -31,7 +31,8 @@ impl Permit {
             Operation::SendPiece { path, .. } => (path.clone(), PutCondition::Never),
             _ => return Err(self.misused("begin an upload")),
         };
-        let (account, expires_ms) = (self.account().clone(), expires_ms(&self.caller().partners));
+        let account = self.account().clone();
+        let expires_ms = expires_ms(&self.caller().partners);
         let open = OpenUpload { account, id, path, length, sha256, condition, expires_ms, now_ms };
         self.propose(Command::Uploads(OpenUpload(open)), Repeat::Harmless).await?;
         Ok(())
@@ -40,7 +41,8 @@ impl Permit {
     /// Joins complete pieces into one upload.
     pub async fn join_uploads(&self, upload: NewUpload, pieces: Vec<UploadId>) -> Result<(), Problem> {
         let NewUpload { id, sha256, condition, created_ms: now_ms, .. } = upload;
-        let (account, path) = (self.account().clone(), self.target()?.clone());
+        let account = self.account().clone();
+        let path = self.target()?.clone();
         let expires_ms = expires_ms(&self.caller().partners);
         let join = JoinUploads { account, id, path, pieces, sha256, condition, expires_ms, now_ms };
         self.propose(Command::Uploads(JoinUploads(join)), Repeat::Harmless).await?;
@@ -87,8 +89,12 @@ pub(crate) fn part(
     stored: &StoredBlob,
     expires_ms: u64,
 ) -> Command {
-    let (account, holders, StoredBlob { length, sha256, .. }) = (account.clone(), stored.nodes.clone(), stored);
-    let (length, sha256, now_ms) = (*length, *sha256, now_ms());
+    let account = account.clone();
+    let holders = stored.nodes.clone();
+    let StoredBlob { length, sha256, .. } = stored;
+    let length = *length;
+    let sha256 = *sha256;
+    let now_ms = now_ms();
     Command::Uploads(AppendToUpload(AppendToUpload {
         account,
         id,

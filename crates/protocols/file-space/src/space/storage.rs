@@ -75,7 +75,8 @@ impl IncomingFile {
         started_ms: u64,
         blob: Option<BlobId>,
     ) -> Result<Self, Problem> {
-        let (caller, path) = (permit.caller(), permit.target()?.clone());
+        let caller = permit.caller();
+        let path = permit.target()?.clone();
         let blob = blob.unwrap_or_else(|| BlobId(new_id()));
         let span = caller.partners.tracer.upload(&Upload {
             blob,
@@ -88,7 +89,8 @@ impl IncomingFile {
         });
         // A proxy does not report the client's port.
         let remote = |peer: SocketAddr| if peer.port() == 0 { peer.ip().to_string() } else { peer.to_string() };
-        let (remote, permit) = (sender.peer.map(remote).unwrap_or_default(), permit.without_state());
+        let remote = sender.peer.map(remote).unwrap_or_default();
+        let permit = permit.without_state();
         let remote = caller.guest().map_or(remote, |guest| guest.remote(caller.client));
         Ok(Self {
             blob,
@@ -136,7 +138,8 @@ impl IncomingFile {
             let path = if self.condition == PutCondition::MustNotExist { wanted } else { &self.path };
             let file = FileStored { path: path.clone(), ..file };
             let file = StoreFile { account_created_ms: Some(*created_ms), client_modified_ms: None, file, login: None };
-            let (arrival, receipt_url) = (arrival.clone(), receipt_url.clone());
+            let arrival = arrival.clone();
+            let receipt_url = receipt_url.clone();
             return Command::As2(As2Command::StoreAs2Message(Box::new(StoreAs2Message { file, arrival, receipt_url })));
         }
         let client_modified_ms = self.client_modified_ms;
@@ -222,7 +225,8 @@ fn gathered_max(partners: &Partners) -> usize {
 
 /// Creates a file from the stored bytes.
 pub async fn appear(incoming: &mut IncomingFile, stored: &mut StoredBlob) -> Result<Committed, Problem> {
-    let (committing, permit) = (incoming.span.commit(), &incoming.permit);
+    let committing = incoming.span.commit();
+    let permit = &incoming.permit;
     let command = |stored: &StoredBlob| incoming.command(stored);
     let committed = record(&permit.caller().partners, Some(permit), incoming.blob, stored, command).await;
     committing.end_with(&committed);

@@ -35,7 +35,8 @@ impl Session {
     /// Returns `None` if the request has no cookie for a valid session.
     pub(crate) async fn of(context: &Context, head: RequestHead<'_>) -> Option<Self> {
         let (Opened { cookie, .. }, had_code) = opened(context, head)?;
-        let (now_ms, mut state) = (now_ms(), context.state());
+        let now_ms = now_ms();
+        let mut state = context.state();
         if !state.partners.sessions().contains(&cookie.id)
             && cookie.is_fresh(now_ms)
             && let Some(latest) = context.latest().await
@@ -77,7 +78,8 @@ fn token_wrong() -> Problem {
 /// Returns the cookie, and whether its login used a one-time code.
 fn opened(context: &Context, head: RequestHead<'_>) -> Option<(Opened, bool)> {
     let headers = head.headers.get_all(header::COOKIE).filter_map(|value| value.to_str().ok());
-    let (value, secrets) = (COOKIE.among(headers)?, context.secrets.current());
+    let value = COOKIE.among(headers)?;
+    let secrets = context.secrets.current();
     let plain = COOKIE.open(value, &secrets).map(|opened| (opened, false));
     plain.or_else(|| COOKIE_AFTER_CODE.open(value, &secrets).map(|opened| (opened, true)))
 }
@@ -89,7 +91,8 @@ fn idle_timeout(context: &Context, state: &State) -> Duration {
 /// Returns `Set-Cookie` for the response if the cookie is due for renewal. Failing to seal the cookie does not fail the request.
 pub(crate) fn renewed(context: &Context, head: RequestHead<'_>) -> Option<HeaderValue> {
     let (opened, had_code) = opened(context, head)?;
-    let (state, now_ms) = (context.state(), now_ms());
+    let state = context.state();
+    let now_ms = now_ms();
     state.partners.sessions().get(&opened.cookie.id).filter(|session| session.expires_ms > now_ms)?;
     let cookie = opened.renewed(now_ms, idle_timeout(context, &state))?;
     let kind = if had_code { COOKIE_AFTER_CODE } else { COOKIE };

@@ -32,7 +32,8 @@ impl IncomingMessage<'_> {
     /// Records the true cause, which only administrators see.
     pub(super) fn record_refusal(&self, file_name: Option<&str>, cause: &str) {
         let path = file_name.and_then(|name| self.path_of(name).ok());
-        let (partner, message_id) = (&self.relationship.name, &self.heading.message_id);
+        let partner = &self.relationship.name;
+        let message_id = &self.heading.message_id;
         let reason = format!("AS2 partner {partner}: {cause} (Message-ID {message_id})");
         add(&self.context.metrics.as2_refused, 1);
         let path = path.as_ref().map_or("", |path| path.as_str());
@@ -52,8 +53,9 @@ impl IncomingMessage<'_> {
         if self.heading.receipt.is_none() {
             return Ok(None);
         }
-        let (heading, identity, scheme) =
-            (self.heading.clone(), self.relationship.identity.clone(), self.relationship.scheme);
+        let heading = self.heading.clone();
+        let identity = self.relationship.identity.clone();
+        let scheme = self.relationship.scheme;
         let signing = spawn_blocking(move || {
             let result = result.as_ref().map_err(|problem| *problem);
             ReceiptDraft { heading: &heading, result, identity: identity.as_ref(), scheme, now_ms }.build()
@@ -105,7 +107,8 @@ impl IncomingMessage<'_> {
             url: url.to_owned(),
             document,
         };
-        let (account, node) = (self.caller.account.clone(), self.context.node);
+        let account = self.caller.account.clone();
+        let node = self.context.node;
         // A partner may get the same receipt twice in any case, because the event is retried.
         commit(
             self.context,

@@ -77,7 +77,8 @@ impl IncomingMessage<'_> {
     {
         // The signature comes at the end of the message, when most senders are about to disconnect.
         self.head.list_as(ConnectedLogin::of(&self.caller));
-        let (file_name, mut sha256) = (opening.file_name().await, None);
+        let file_name = opening.file_name().await;
+        let mut sha256 = None;
         let stored = match &file_name {
             Some(name) => self.store(name, &mut opening, &mut sha256).await,
             None => Err(unverified()),
@@ -175,7 +176,8 @@ impl IncomingMessage<'_> {
         sha256: Option<Sha256>,
         problem: Problem,
     ) -> Result<HttpResponse, Problem> {
-        let (partner, message_id) = (&self.relationship.name, self.heading.message_id.as_str());
+        let partner = &self.relationship.name;
+        let message_id = self.heading.message_id.as_str();
         let record = |problem: &Problem| self.record_refusal(Some(&verdict.file_name), problem.detail());
         let mut state = self.context.state();
         if state.as2.message(partner, message_id).is_none() {
@@ -213,7 +215,8 @@ fn protection(verdict: &Verdict) -> String {
     let signed = verdict.signature.as_ref().map_or_else(
         || "not signed".to_owned(),
         |one| {
-            let (subject, serial) = (one.certificate.subject(), one.certificate.serial());
+            let subject = one.certificate.subject();
+            let serial = one.certificate.serial();
             format!("signed with {} and {} by {subject} (serial {serial})", one.digest, one.scheme)
         },
     );
@@ -242,7 +245,8 @@ mod tests {
 
     #[test]
     fn an_unknown_signer_points_to_the_outdated_certificates() {
-        let (unknown, outdated) = (Cause::UnknownSigner("serial 01, issuer CN=a".to_owned()), ["01".to_owned()]);
+        let unknown = Cause::UnknownSigner("serial 01, issuer CN=a".to_owned());
+        let outdated = ["01".to_owned()];
         assert!(explained(&unknown, &outdated).contains("period of validity: serial 01"));
         assert_eq!(explained(&unknown, &[]), unknown.to_string());
         assert_eq!(explained(&Cause::NotSigned, &outdated), Cause::NotSigned.to_string());

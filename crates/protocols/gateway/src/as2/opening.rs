@@ -61,7 +61,8 @@ pub(super) struct Opening<S> {
 
 fn open(mut opener: Box<Opener>, mut unused: VecDeque<Bytes>, is_last: bool) -> Batch {
     let input_bytes: usize = unused.iter().map(Bytes::len).sum();
-    let (mut payload, mut used_bytes) = (Vec::with_capacity(input_bytes), 0);
+    let mut payload = Vec::with_capacity(input_bytes);
+    let mut used_bytes = 0;
     while payload.len() < BATCH_BYTES
         && let Some(mut piece) = unused.pop_front()
     {
@@ -210,7 +211,8 @@ impl<S: Stream<Item = Result<Bytes, BoxError>> + Unpin> Opening<S> {
         }
         let placeholder = Phase::Ended(Ending::Interrupted(unverified()));
         if let Phase::Idle(opener) = std::mem::replace(&mut self.phase, placeholder) {
-            let (input, is_last) = (std::mem::take(&mut self.unopened), self.is_read);
+            let input = std::mem::take(&mut self.unopened);
+            let is_last = self.is_read;
             self.phase = Phase::Busy(spawn_blocking(move || open(opener, input, is_last)));
         }
     }
@@ -240,7 +242,8 @@ mod tests {
             mic_rule: MicRule::Standard,
             now_ms: 0,
         };
-        let (mut sealer, mut body) = (Sealer::new(&sealing).unwrap(), Vec::new());
+        let mut sealer = Sealer::new(&sealing).unwrap();
+        let mut body = Vec::new();
         sealer.push(file, &mut body).unwrap();
         (sealer.finish(&mut body).unwrap().headers, body)
     }
@@ -263,7 +266,8 @@ mod tests {
     #[tokio::test]
     async fn the_file_comes_out_whole_in_bounded_pieces() {
         for (length, compression) in [(0, None), (3 << 20, None), (8 << 20, Some(Compression::BeforeSigning))] {
-            let (file, read) = (vec![7; length], Cell::new(0));
+            let file = vec![7; length];
+            let read = Cell::new(0);
             let (headers, body) = sealed(&file, compression);
             let mut opening = opening(&headers, &body, &read, u64::MAX);
             assert_eq!(opening.file_name().await.as_deref(), Some("a.edi"));
@@ -277,7 +281,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_damaged_message_ends_its_file_with_an_error_and_is_read_to_its_end() {
-        let ((headers, mut body), read) = (sealed(&vec![7; 4 << 20], Some(Compression::BeforeSigning)), Cell::new(0));
+        let (headers, mut body) = sealed(&vec![7; 4 << 20], Some(Compression::BeforeSigning));
+        let read = Cell::new(0);
         body.truncate(body.len() / 2);
         body.resize(2 << 20, 0xff);
         let mut opening = opening(&headers, &body, &read, u64::MAX);
@@ -288,7 +293,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_body_beyond_the_limit_is_interrupted() {
-        let ((headers, body), read) = (sealed(&[7; 5000], None), Cell::new(0));
+        let (headers, body) = sealed(&[7; 5000], None);
+        let read = Cell::new(0);
         let ending = opening(&headers, &body, &read, 4999).end().await;
         assert!(matches!(ending, Ending::Interrupted(problem) if problem.is_of(&codes::TOO_LARGE)));
     }

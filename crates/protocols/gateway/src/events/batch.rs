@@ -80,8 +80,11 @@ impl Batch {
 
     /// Refuses each event for which `reason` returns a problem.
     pub(crate) fn refuse(&mut self, mut reason: impl FnMut(&NewEvent) -> Option<Problem>) {
-        let (events, refused) = (std::mem::take(&mut self.events), std::mem::take(&mut self.refused));
-        (self.bytes, self.has_order, self.keyed) = (0, false, 0);
+        let events = std::mem::take(&mut self.events);
+        let refused = std::mem::take(&mut self.refused);
+        self.bytes = 0;
+        self.has_order = false;
+        self.keyed = 0;
         let mut refused = refused.into_iter().peekable();
         for (index, event) in events.into_iter().enumerate() {
             while let Some((_, problem)) = refused.next_if(|(before, _)| *before <= index) {

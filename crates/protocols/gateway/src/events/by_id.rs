@@ -41,7 +41,8 @@ struct View<'a> {
 }
 
 pub(crate) async fn get(context: &Context, head: RequestHead<'_>, id: EventId) -> Result<HttpResponse, Problem> {
-    let (account, mut state) = (authenticate(context, head).await?.account, context.state());
+    let account = authenticate(context, head).await?.account;
+    let mut state = context.state();
     // The event may have just been published through another node.
     if !is_known(&state, &account, id) {
         state = context.latest_or_refuse().await?;
@@ -62,7 +63,8 @@ fn view(
     account: &AccountName,
     id: EventId,
 ) -> Result<Option<Vec<u8>>, Problem> {
-    let (queued, ended) = (queued(state, account, id), ended(state, account, id));
+    let queued = queued(state, account, id);
+    let ended = ended(state, account, id);
     let data = queued.and_then(EventRecord::data).or_else(|| ended.map(|entry| &entry.data));
     // In a long queue the data may be in a file, which is usually in the page cache.
     let data = data.map(|data| data.open(keys)).transpose()?.unwrap_or_default();
@@ -140,7 +142,8 @@ fn missing(id: EventId) -> Problem {
 
 /// Cancels an event that has not finished.
 pub(crate) async fn cancel(context: &Context, head: RequestHead<'_>, id: EventId) -> Result<HttpResponse, Problem> {
-    let (account, mut state) = (authenticate(context, head).await?.account, context.state());
+    let account = authenticate(context, head).await?.account;
+    let mut state = context.state();
     if queued(&state, &account, id).is_none() {
         state = context.latest_or_refuse().await?;
     }

@@ -67,7 +67,8 @@ mod tests {
     use super::*;
 
     fn cut(pieces: impl IntoIterator<Item = impl Into<Bytes>>) -> Result<Vec<Bytes>, TooLong> {
-        let (mut lines, mut all) = (LineSplitter::default(), Vec::new());
+        let mut lines = LineSplitter::default();
+        let mut all = Vec::new();
         for piece in pieces {
             lines.push(piece.into());
             while let Some(line) = lines.next_line()? {
@@ -112,7 +113,8 @@ mod tests {
         fn piece_boundaries_do_not_affect_the_lines(bytes in prop::collection::vec(prop::sample::select(b"ab\n\r ".to_vec()), 0..200),
                                 sizes in prop::collection::vec(1..20_usize, 1..20)) {
             let mut pieces = Vec::new();
-            let (mut rest, mut sizes) = (&bytes[..], sizes.iter().cycle());
+            let mut rest = &bytes[..];
+            let mut sizes = sizes.iter().cycle();
             while !rest.is_empty() {
                 let (piece, left) = rest.split_at((*sizes.next().unwrap()).min(rest.len()));
                 pieces.push(Bytes::copy_from_slice(piece));

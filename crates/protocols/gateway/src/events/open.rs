@@ -44,7 +44,8 @@ pub(crate) async fn publisher(
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
     let caller = authenticate(context, head).await?;
-    let (account, state) = (caller.account.clone(), context.state());
+    let account = caller.account.clone();
+    let state = context.state();
     check_media_type(head, LINES)?;
     let slot = enter(context, &state, &context.publishers, &account)?;
     let guard = StreamGuard::new(context, &state, caller);
@@ -61,7 +62,8 @@ pub(crate) async fn follower(
     client_left: CancellationToken,
 ) -> Result<HttpResponse, Problem> {
     let caller = authenticate(context, head).await?;
-    let (account, state) = (caller.account.clone(), context.state());
+    let account = caller.account.clone();
+    let state = context.state();
     let query = match Query::<FollowQuery>::from_query(head.uri.query().unwrap_or_default()) {
         Ok(query) => query.into_inner(),
         Err(error) => return Err(Problem::new(&codes::BAD_QUERY, error).field("query")),

@@ -47,7 +47,8 @@ pub(crate) async fn post(context: &Context, head: RequestHead<'_>, payload: Payl
     let body = read(context, payload, length_max).await?;
     // Reading the body may have taken a long time.
     caller.check(&context.state())?;
-    let (account, reader) = (caller.account, EventReader::new(trace_id(head)));
+    let account = caller.account;
+    let reader = EventReader::new(trace_id(head));
     if body.iter().find(|byte| !byte.is_ascii_whitespace()) == Some(&b'[') {
         if key.is_some() {
             let detail = "only valid for a single event; in an array, set idempotency_key on each event";

@@ -49,7 +49,8 @@ pub(crate) async fn publish(context: &Context, account: AccountName, mut batch: 
     let (events, unanswered) = batch.split();
     let outcome = if events.is_empty() { Ok(Vec::new()) } else { propose(context, account, events, repeat).await };
     let answers = unanswered.answered(outcome);
-    let (tally, metrics) = (answers.tally(), &context.metrics);
+    let tally = answers.tally();
+    let metrics = &context.metrics;
     add(&metrics.events_published, tally.published);
     add(&metrics.events_repeated, tally.repeated);
     add(&metrics.events_refused, tally.refused);
@@ -110,7 +111,9 @@ impl Traces {
                 Some(trace) => Trace::given(*trace, event),
                 None => Trace::of_event(context.cluster_id, event),
             };
-            let (kind, account, started_ms) = (kind.as_str(), self.account.as_str(), self.started_ms);
+            let kind = kind.as_str();
+            let account = self.account.as_str();
+            let started_ms = self.started_ms;
             context.tracer.publish(&Publish { trace, event, kind, account, started_ms }).end();
         }
     }

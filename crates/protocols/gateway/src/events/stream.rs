@@ -143,7 +143,8 @@ impl EventStream {
             return;
         }
         let batch = std::mem::take(&mut self.input.batch);
-        let (context, account) = (Arc::clone(&self.context), self.account.clone());
+        let context = Arc::clone(&self.context);
+        let account = self.account.clone();
         let has_order = batch.has_order();
         self.ordered += usize::from(has_order);
         let proposal = async move {

@@ -40,7 +40,8 @@ impl Subscription {
         if state.queue.journal().after(self.after).next().is_none_or(|entry| entry.data.is_in_memory()) {
             return self.collect(&state, keys);
         }
-        let (subscription, keys) = (self.clone(), keys.clone());
+        let subscription = self.clone();
+        let keys = keys.clone();
         let collected = tokio::task::spawn_blocking(move || subscription.collect(&state, &keys)).await;
         collected.unwrap_or_else(|error| JournalChunk {
             frames: Vec::new(),

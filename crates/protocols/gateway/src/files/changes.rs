@@ -21,7 +21,8 @@ fn subject(head: RequestHead<'_>) -> Result<FilePath, Problem> {
 
 pub(crate) async fn delete(context: &Context, head: RequestHead<'_>) -> Result<HttpResponse, Problem> {
     let caller = authenticate(context, head).await?;
-    let (path, conditions) = (subject(head)?, Conditions::parse(head.headers)?);
+    let path = subject(head)?;
+    let conditions = Conditions::parse(head.headers)?;
     let mut permit = permit_change(&caller, head, Operation::Remove(path)).await?;
     if conditions.check_change(permit.entry()?.file()).is_err() {
         // Refuse the change only after checking against the latest state.

@@ -60,7 +60,8 @@ pub(crate) async fn send(
     path: &FilePath,
     record: &FileRecord,
 ) -> Result<HttpResponse, Problem> {
-    let (caller, conditions) = (permit.caller(), Conditions::parse(head.headers)?);
+    let caller = permit.caller();
+    let conditions = Conditions::parse(head.headers)?;
     match conditions.check_read(record) {
         Ok(()) => {}
         Err(FailedPrecondition::NotModified) => return Ok(describe(StatusCode::NOT_MODIFIED, record).finish()),

@@ -136,7 +136,9 @@ async fn plan(context: &Context, head: RequestHead<'_>) -> Result<AdmittedUpload
 
 /// Determines the size limit of the new file, and checks that enough nodes can hold it.
 pub(crate) fn new_file(permit: &Permit, length: Option<u64>) -> Result<NewFile, Problem> {
-    let (partners, state, account) = (&permit.caller().partners, permit.state(), permit.account());
+    let partners = &permit.caller().partners;
+    let state = permit.state();
+    let account = permit.account();
     pressure::check_upload(state, account)?;
     let replaced_bytes = replaced(permit).map_or(0, |old| old.length);
     let size_limit = SizeLimit::check(partners, state, account, permit.target()?, length, replaced_bytes)?;

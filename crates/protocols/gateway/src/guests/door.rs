@@ -94,7 +94,8 @@ pub(super) async fn knock(context: &Context, head: RequestHead<'_>, payload: Pay
         return Ok(html(StatusCode::CONFLICT, &DoorPage { is_empty: true, ..DoorPage::new(context, head) }));
     }
     let page = DoorPage { secret: Some(secret), ..DoorPage::new(context, head) };
-    let (language, client) = (page.frame.language, head.address().to_canonical());
+    let language = page.frame.language;
+    let client = head.address().to_canonical();
     let result = if grant.purpose.needs_code() && code.is_none() {
         // People close the page to read the code, and open the link again.
         if let Some(code_asked_ms) = grant.code_asked_ms(now_ms()).filter(|at_ms| replace != Some(at_ms.to_string())) {
@@ -154,7 +155,8 @@ fn entry(
     fn internal(error: impl std::fmt::Display) -> Problem {
         Problem::new(&codes::INTERNAL, error)
     }
-    let (secrets, now_ms) = (context.secrets.current(), now_ms());
+    let secrets = context.secrets.current();
+    let now_ms = now_ms();
     let session = draw_id(now_ms).map_err(internal)?;
     let cookie = SessionCookie { id: session, csrf: random_bytes().map_err(internal)?, given_ms: now_ms };
     let code_hash = code.map(|code| mailed_code_hash(&secrets, id, code));

@@ -84,8 +84,8 @@ impl Guest {
     ) -> Result<(), Problem> {
         let NewPassword { csrf, password, again } = form::read(context, head, payload).await?;
         self.check_token(csrf.as_bytes())?;
-        let (login, language) =
-            (self.grant.purpose.login().unwrap_or(&self.grant.account), language::of(&self.state, head));
+        let login = self.grant.purpose.login().unwrap_or(&self.grant.account);
+        let language = language::of(&self.state, head);
         let hash = password::hash_chosen(context, &self.state, login, &password, &again, language).await?;
         let given = self.give(context, head, GivenCredential::Password(Password::Hash(hash))).await;
         given.map_err(|error| refusal(&self.state, head, error))

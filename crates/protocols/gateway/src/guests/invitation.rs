@@ -56,8 +56,8 @@ pub(super) async fn handle(
     rest: &str,
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
-    let (login, language) =
-        (guest.grant().purpose.login().unwrap_or(&guest.grant().account), language::of(&guest.state, head));
+    let login = guest.grant().purpose.login().unwrap_or(&guest.grant().account);
+    let language = language::of(&guest.state, head);
     let visit = Visit { context, head, guest: &guest, login, language };
     if head.method == "POST" {
         context.guest_forms.admit(context, head)?;
@@ -84,8 +84,9 @@ fn refused(detail: &str, text: Text) -> Problem {
 
 impl Visit<'_> {
     fn sheet(&self) -> Result<HttpResponse, Problem> {
-        let (state, account, nodes) =
-            (&self.guest.state, &self.guest.grant().account, &self.context.config.node_addresses);
+        let state = &self.guest.state;
+        let account = &self.guest.grant().account;
+        let nodes = &self.context.config.node_addresses;
         let sheet = flotilla_sheets::partner_sheet(state, account, Some(self.login), nodes, now_ms());
         let sheet = sheet.filter(|_| self.guest.grant().uses > 0);
         let sheet =
@@ -173,7 +174,8 @@ impl Visit<'_> {
         let folder = String::from_utf8(text).map_err(form::bad)?;
         let path = FilePath::parse(&file_name).and_then(|name| name.inside(&folder));
         let path = path.map_err(|error| Problem::new(&codes::BAD_PATH, error))?;
-        let (state, account) = (&self.guest.state, &self.guest.grant().account);
+        let state = &self.guest.state;
+        let account = &self.guest.grant().account;
         if self.guest.grant().uses == 0
             || !state.login(self.login).is_some_and(|login| login.allows(Right::Write, path.as_str()))
         {

@@ -83,12 +83,14 @@ pub(super) fn show(
     guest: &Guest,
     refusal: Option<(&str, &Problem)>,
 ) -> Result<HttpResponse, Problem> {
-    let (state, grant) = (&*guest.state, guest.grant());
+    let state = &*guest.state;
+    let grant = guest.grant();
     let found = grant.invitation().and_then(|invitation| Some((invitation, state.login(&invitation.login)?)));
     let (invitation, login) = found.ok_or_else(|| Problem::new(&codes::NOT_FOUND, "the login does not exist"))?;
     let partner = state.settings_of(&grant.account).display_name().map(str::to_owned);
     let frame = Frame { here: guest.home(), partner, ..Frame::of_anybody(context, head) };
-    let (language, protocols) = (frame.language, login.protocols());
+    let language = frame.language;
+    let protocols = login.protocols();
     let mut endpoints = endpoints(state, &context.config.node_addresses);
     endpoints.retain(|endpoint| protocols.contains(&endpoint.protocol));
     let sftp = endpoints.iter().find(|endpoint| endpoint.protocol == Protocol::Sftp);
@@ -161,7 +163,8 @@ fn test_result(file: &TestFile, language: Language) -> Text {
 /// count if they come from the browser's address.
 fn attempts(state: &State, grant: &Grant, login: Login<'_>, address: &str, language: Language) -> Vec<Attempt> {
     let lacks_algorithm = |row: &Activity| row.failure.as_deref().is_some_and(|why| why.ends_with(NO_COMMON_ALGORITHM));
-    let (tracking, account) = (&state.tracking, &grant.account);
+    let tracking = &state.tracking;
+    let account = &grant.account;
     let is_own = |row: &&Activity| row.kind == ActivityKind::Login && row.login().unwrap_or(account) == login.name();
     let refused = tracking.refusals_of(account).take(ROWS_SEARCHED).filter(is_own);
     let admitted = tracking.actions_of(account, u64::MAX).map(|(_, row)| row).take(ROWS_SEARCHED).filter(is_own);

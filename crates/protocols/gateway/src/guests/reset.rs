@@ -61,7 +61,8 @@ pub(super) async fn request(
     let Request { name } = form::read(context, head, payload).await?;
     // Without a majority no mail would follow, and the page must not promise one.
     let state = context.latest_or_refuse().await?;
-    let (language, remote) = (language::of(&state, head).tag().to_owned(), head.address().to_canonical().to_string());
+    let language = language::of(&state, head).tag().to_owned();
+    let remote = head.address().to_canonical().to_string();
     // The task ends with its proposals.
     actix_web::rt::spawn(propose(Arc::clone(context), name, language, remote));
     Ok(show_request(context, head, true))
@@ -93,7 +94,8 @@ fn logins_at(state: &State, address: &str) -> Vec<AccountName> {
 }
 
 async fn propose_for(context: &Context, login: AccountName, language: String, remote: String) {
-    let (state, client) = (context.state(), remote.clone());
+    let state = context.state();
+    let client = remote.clone();
     let known = state.login_named(&login).map(|login| login.name().to_string());
     let command = Command::Grants(RequestReset { login, language, remote, now_ms: now_ms() });
     // A refused request costs no entry in the log. An unknown name may be a mistyped password, and is not logged.

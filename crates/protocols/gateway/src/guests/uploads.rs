@@ -35,9 +35,11 @@ impl Upload {
         bytes_max: u64,
     ) -> Result<Self, Problem> {
         let content_type = text(head.headers, header::CONTENT_TYPE.as_str())?.unwrap_or_default();
-        let (boundary, config) = (parse_boundary(content_type).map_err(bad)?, &context.config);
+        let boundary = parse_boundary(content_type).map_err(bad)?;
+        let config = &context.config;
         let body = Body::new(payload, context.counters.clone(), config.body_timeout, config.body_progress_bytes);
-        let (mut fields, mut upload) = (Fields::new(body, boundary), Self::default());
+        let mut fields = Fields::new(body, boundary);
+        let mut upload = Self::default();
         for name in ["csrf", "text", "file"] {
             let field = fields.next().await?.filter(|field| field.name() == Some(name));
             let field = field.ok_or_else(|| bad("a field is missing or out of order"))?;
@@ -58,7 +60,8 @@ impl Upload {
 
 /// The beginning of a field, and its length.
 async fn drained(mut field: Field<'_>, bytes_max: u64) -> Result<(Vec<u8>, u64), Problem> {
-    let (mut kept, mut length) = (Vec::new(), 0);
+    let mut kept = Vec::new();
+    let mut length = 0;
     while let Some(piece) = field.chunk().await.map_err(unreadable)? {
         length += piece.len() as u64;
         if length > bytes_max {

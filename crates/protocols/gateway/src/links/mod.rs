@@ -57,7 +57,8 @@ pub(crate) async fn handle(
 ) -> Result<HttpResponse, Problem> {
     let target = LinkTarget::parse(rest).ok_or(LinkRefusal::Over)?;
     let position = if let LinkTarget::File(position) = target { Some(position) } else { None };
-    let (state, grant) = (&guest.state, guest.grant());
+    let state = &guest.state;
+    let grant = guest.grant();
     let caller = Caller::of_guest(&context.partners, state, guest.id, guest.session, position, head.address())?;
     match (target, head.method.as_str()) {
         (LinkTarget::Page, "GET" | "HEAD") => show(context, head, &guest, state.as_ref(), None),

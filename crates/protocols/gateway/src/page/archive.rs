@@ -58,7 +58,8 @@ pub(super) async fn send(
     let disposition = format!("attachment; filename*=UTF-8''{}.zip", encode(name));
     let presence = context.enter(&session.state, &session.account)?;
     let archive = Archive { permit, members: members.list };
-    let (pieces, packed) = (mpsc::channel(CHUNKS_MAX), mpsc::channel(CHUNKS_MAX));
+    let pieces = mpsc::channel(CHUNKS_MAX);
+    let packed = mpsc::channel(CHUNKS_MAX);
     let (taken, is_taken) = oneshot::channel();
     let reader_slots = Arc::clone(&slots);
     actix_web::rt::spawn(async move {
@@ -130,7 +131,8 @@ impl Archive {
                 give(ArchiveInput::Folder(harmless(name))).await?;
                 continue;
             };
-            let (length, modified_ms) = (file.length, file.modified_ms());
+            let length = file.length;
+            let modified_ms = file.modified_ms();
             give(ArchiveInput::File { name: harmless(name), length, modified_ms }).await?;
             let caller = self.permit.caller();
             let path = below(self.permit.path(), name);

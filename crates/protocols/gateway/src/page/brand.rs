@@ -72,10 +72,8 @@ fn part_for(notice: &str, language: Language) -> &str {
 /// The header has the colour itself. Links and buttons get the nearest shade that is readable.
 fn style_sheet(brand: Colour) -> String {
     let ink = if brand.contrast(WHITE) >= CONTRAST_MIN { WHITE } else { BLACK };
-    let (light, dark) = (
-        brand.readable_on(LIGHT_GROUND, BLACK),
-        brand.readable_on(DARK_GROUND, brand.brightest()).readable_on(DARK_GROUND, WHITE),
-    );
+    let light = brand.readable_on(LIGHT_GROUND, BLACK);
+    let dark = brand.readable_on(DARK_GROUND, brand.brightest()).readable_on(DARK_GROUND, WHITE);
     format!(
         ":root {{ --brand: {brand}; --on-brand: {ink}; --accent: {light}; }}\n\
          @media screen and (prefers-color-scheme: dark) {{ :root {{ --accent: {dark}; }} }}\n"

@@ -141,7 +141,8 @@ pub(super) async fn browse(
     let query = actix_web::web::Query::<BrowseQuery>::from_query(head.uri.query().unwrap_or_default());
     let BrowseQuery { after, contains } = query.map_err(bad)?.into_inner();
     let frame = Frame::of(&session, head);
-    let (language, room) = (frame.language, room(&session, frame.language));
+    let language = frame.language;
+    let room = room(&session, frame.language);
     let entered = Folder::of(session.caller.permit(Operation::Enter(path)).await?)?.permit;
     let path = entered.path().to_owned();
     let may = AllowedActions::of(&session, &path);
@@ -169,7 +170,9 @@ pub(super) async fn browse(
     let resumed = ResumedDownloads::of(entered.state(), &entered.caller().account);
     let lines: Vec<_> = entries.into_iter().map(|entry| Line::new(&entered, &resumed, entry, language)).collect();
     let viewer = Viewer { login: session.login.clone(), language, address: address_of(head), now_ms: now_ms() };
-    let (state, history, shown) = (entered.state().clone(), context.history.clone(), path.clone());
+    let state = entered.state().clone();
+    let history = context.history.clone();
+    let shown = path.clone();
     let mut overview = context
         .large_requests
         .run(move || Overview::of(Records { state: &state, history: &history }, &viewer, &shown))
@@ -201,14 +204,17 @@ pub(super) async fn browse(
 
 /// The subfolders that the partner may enter. Used if the partner may not list this folder.
 fn folders_with_rights(entered: &Permit) -> Vec<Entry> {
-    let (state, path) = (entered.state(), entered.path());
-    let (settings, depth) = (state.settings_of(entered.account()), path.split_terminator('/').count());
+    let state = entered.state();
+    let path = entered.path();
+    let settings = state.settings_of(entered.account());
+    let depth = path.split_terminator('/').count();
     let rules = entered.caller().login_in(state).into_iter().flat_map(|login| login.rules_within(path));
     let ruled = rules.filter_map(|rule| rule.folder.split_terminator('/').nth(depth));
     let shared = settings.shared_folders().filter(|_| path.is_empty()).map(|share| share.name.as_str());
     let entry = |name: &str| {
         let permit = entered.caller().authorise(state.clone(), Operation::Enter(below(path, name))).ok()?;
-        let (name, folder) = (permit.path().rsplit('/').next()?.to_owned(), permit.entry().ok()?.folder()?);
+        let name = permit.path().rsplit('/').next()?.to_owned();
+        let folder = permit.entry().ok()?.folder()?;
         Some((name.clone(), Entry { name, file: None, folder: Some(folder.record().clone()) }))
     };
     ruled.chain(shared).filter_map(entry).collect::<BTreeMap<_, _>>().into_values().collect()
@@ -223,7 +229,9 @@ async fn search(
 ) -> Result<Vec<Entry>, Problem> {
     let mut found = Vec::new();
     loop {
-        let (folder, text, wanted) = (folder.clone(), text.to_lowercase(), ENTRIES_MAX + 1 - found.len());
+        let folder = folder.clone();
+        let text = text.to_lowercase();
+        let wanted = ENTRIES_MAX + 1 - found.len();
         let turn = move || {
             let mut entries = folder.entries(after.as_deref());
             let read = entries.by_ref().take(TURN_ENTRIES);
@@ -280,7 +288,8 @@ pub(super) fn folder_of(path: &str) -> &str {
 fn above(folder: &str, language: Language) -> Vec<(String, String)> {
     let mut above = vec![(language.text("frame.files").to_string(), folder_address(""))];
     let ends = folder.match_indices('/').map(|(at, _)| at).chain((!folder.is_empty()).then_some(folder.len()));
-    let (mut begin, joined) = (0, ends.clone().count().saturating_sub(ABOVE_MAX));
+    let mut begin = 0;
+    let joined = ends.clone().count().saturating_sub(ABOVE_MAX);
     // More distant ancestors share one link.
     for end in ends.skip(joined) {
         above.push((folder[begin..end].to_owned(), folder_address(&folder[..end])));
@@ -295,8 +304,11 @@ fn download_address(path: &str) -> String {
 
 impl Line {
     fn new(entered: &Permit, resumed: &ResumedDownloads, entry: Entry, language: Language) -> Self {
-        let (folder, Entry { name, file, .. }) = (entered.path(), entry);
-        let (state, login, path) = (entered.state(), &entered.caller().login, below(folder, &name));
+        let folder = entered.path();
+        let Entry { name, file, .. } = entry;
+        let state = entered.state();
+        let login = &entered.caller().login;
+        let path = below(folder, &name);
         let Some(file) = file else {
             return Self { name, address: folder_address(&path), path, file: None };
         };

@@ -26,7 +26,8 @@ pub(super) fn of(
     language: Language,
     now_ms: u64,
 ) -> Vec<Due> {
-    let (account, mut found) = (&login.account.name, Vec::new());
+    let account = &login.account.name;
+    let mut found = Vec::new();
     for (key, expectation) in expectations_for(state, account) {
         let files = &expectation.files;
         let right = match files.kind {
@@ -56,7 +57,8 @@ pub(super) fn of(
 
 impl Due {
     fn new(files: &ExpectedFiles, deadline: &Deadline, counted: usize, language: Language, now_ms: u64) -> Self {
-        let (due_ms, is_complete) = (deadline.times.due_ms, counted >= deadline.needed as usize);
+        let due_ms = deadline.times.due_ms;
+        let is_complete = counted >= deadline.needed as usize;
         let (label, tone) = match (files.kind == ExpectationKind::Arrive, is_complete, now_ms > due_ms) {
             (true, true, _) => (language.text("due.arrived"), "ok"),
             (true, false, false) => (language.text("due.send"), "warn"),

@@ -78,7 +78,8 @@ async fn text(
     check_media_type(head, "application/x-www-form-urlencoded")?;
     let config = &context.config;
     let mut body = Body::new(payload, context.counters.clone(), config.body_timeout, config.body_progress_bytes);
-    let (mut bytes, mut slot) = (Vec::new(), None);
+    let mut bytes = Vec::new();
+    let mut slot = None;
     let mut room = ANONYMOUS_BODIES.empty_reservation();
     if session.is_none() {
         body.mark_as_budgeted();

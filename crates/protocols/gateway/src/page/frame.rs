@@ -65,7 +65,8 @@ impl ContactWord {
 
 impl Frame {
     fn new(state: &State, head: RequestHead<'_>) -> Self {
-        let (parameters, (colours, logo)) = (brand::parameters(state), brand::addresses(state));
+        let parameters = brand::parameters(state);
+        let (colours, logo) = brand::addresses(state);
         // Most addresses that receive a form show no page.
         let has_page = head.method == "GET"
             || [LOGIN, super::target::SECOND_FACTOR, PASSWORD, "/web/links", KEYS].contains(&head.uri.path());
@@ -145,7 +146,8 @@ impl Frame {
 }
 
 fn password_warning(session: &Session, language: Language) -> Option<Text> {
-    let (state, now_ms) = (&session.state, now_ms());
+    let state = &session.state;
+    let now_ms = now_ms();
     let expiry = administrators::account_password_expiry(state, state.partners.login_row(&session.login)?)?;
     let text =
         if expiry.is_over(now_ms) { language.text("password.expired") } else { language.text("password.expires") };
@@ -162,7 +164,8 @@ struct ProblemPage {
 
 /// Renders an error page.
 pub(crate) fn problem(context: &Context, head: RequestHead<'_>, problem: Problem) -> HttpResponse {
-    let (frame, code) = (Frame::of_anybody(context, head), problem.code());
+    let frame = Frame::of_anybody(context, head);
+    let code = problem.code();
     let mut response = html(code.status, &ProblemPage { explanation: frame.explain(&problem), frame, code: code.code });
     for (name, value) in problem.headers() {
         response.headers_mut().insert(name, value);

@@ -61,7 +61,8 @@ fn keys_of(state: &State, session: &Session) -> Vec<SshKey> {
 }
 
 pub(super) fn show(head: RequestHead<'_>, session: &Session) -> HttpResponse {
-    let (keys, frame) = (keys_of(&session.state, session), Frame::of(session, head));
+    let keys = keys_of(&session.state, session);
+    let frame = Frame::of(session, head);
     html(StatusCode::OK, &KeysPage { notice: frame.notice(head), frame, error: None, keys, text: String::new() })
 }
 
@@ -80,7 +81,8 @@ pub(super) async fn change(
     match carry_out(context, head, &session, fields).await {
         Ok(()) => Ok(see_other(&format!("{KEYS}?notice={notice}"))),
         Err(problem) => {
-            let (frame, keys) = (Frame::of(&session, head), keys_of(&context.state(), &session));
+            let frame = Frame::of(&session, head);
+            let keys = keys_of(&context.state(), &session);
             let error = Some(frame.explain(&problem));
             Ok(html(problem.code().status, &KeysPage { frame, notice: None, error, keys, text }))
         }
@@ -93,7 +95,8 @@ async fn carry_out(
     session: &Session,
     fields: KeysForm,
 ) -> Result<(), Problem> {
-    let (account, now_ms) = (session.login.clone(), now_ms());
+    let account = session.login.clone();
+    let now_ms = now_ms();
     let who = format!("partner {account}");
     // Another node may have changed the keys a moment ago.
     let state = context.log.latest().await.map_err(|error| CommitError::NotDone(error.to_string()))?.state;
@@ -143,7 +146,8 @@ async fn carry_out(
 
 /// Blanks out repeated lines instead of removing them, so that errors report the right line number.
 fn without_repeated_lines(text: &str) -> Result<String, Problem> {
-    let (mut seen, mut kept) = (BTreeSet::new(), String::new());
+    let mut seen = BTreeSet::new();
+    let mut kept = String::new();
     for line in text.lines() {
         if seen.insert(line) {
             kept += line;

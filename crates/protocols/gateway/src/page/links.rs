@@ -77,7 +77,8 @@ fn visible<'a>(session: &Session, grant: &'a Grant) -> Option<&'a Link> {
 }
 
 fn line(state: &State, language: Language, id: GrantId, grant: &Grant, link: &Link) -> LinkLine {
-    let (status, is_running) = (grant.status(now_ms()), grant.is_running(now_ms()));
+    let status = grant.status(now_ms());
+    let is_running = grant.is_running(now_ms());
     let is_blocked = status == GrantStatus::Open && links::obstacle(state, &grant.account, link, now_ms()).is_some();
     let is_unmailed = status == GrantStatus::Open && grant.mailed_ms.is_none() && grant.uses == 0;
     let status_name = match (is_blocked, is_unmailed) {
@@ -107,7 +108,8 @@ fn line(state: &State, language: Language, id: GrantId, grant: &Grant, link: &Li
 }
 
 fn page(head: RequestHead<'_>, session: &Session, mut draft: LinkDraft, problem: Option<Problem>) -> HttpResponse {
-    let (frame, state) = (Frame::of(session, head), &*session.state);
+    let frame = Frame::of(session, head);
+    let state = &*session.state;
     let own = state.grants.of_account(&session.account);
     let mut own: Vec<_> = own.filter_map(|(id, grant)| Some((id, grant, visible(session, grant)?))).collect();
     own.sort_by_key(|(id, grant, _)| std::cmp::Reverse((grant.is_running(now_ms()), id.0)));
@@ -207,7 +209,8 @@ async fn make(
 ) -> Result<(), Problem> {
     let state = &*session.state;
     let subject = if draft.paths.is_empty() {
-        let (files_max, bytes_max) = (FileRequest::USUAL_FILES, links::upload_bytes_max(state));
+        let files_max = FileRequest::USUAL_FILES;
+        let bytes_max = links::upload_bytes_max(state);
         NewLinkSubject::Request { folder: draft.folder.clone(), files_max, bytes_max }
     } else {
         subject_of_files(session, language, &draft.paths).await?

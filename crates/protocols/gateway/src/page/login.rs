@@ -72,7 +72,8 @@ pub(super) fn show(context: &Context, head: RequestHead<'_>) -> HttpResponse {
     let LoginQuery { name, next } = query.unwrap_or_default();
     let name = if AccountName::parse(&name).is_ok() { name.as_str() } else { "" };
     let frame = Frame::of_anybody(context, head);
-    let (notice, terms) = (frame.notice(head), login_notice(&context.state(), frame.language));
+    let notice = frame.notice(head);
+    let terms = login_notice(&context.state(), frame.language);
     html(
         StatusCode::OK,
         &LoginPage { frame, name, next: &next, notice, terms, error: None, sign_ons: offered(context) },

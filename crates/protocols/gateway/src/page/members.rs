@@ -30,7 +30,9 @@ pub(super) struct Members {
 impl Members {
     /// Collects all readable files and folders at or below the given names. Held files are left out, as in listings.
     pub(super) fn gather(permit: &Permit, names: &[String]) -> Result<Self, Problem> {
-        let (state, account, folder) = (permit.state(), permit.account(), permit.path());
+        let state = permit.state();
+        let account = permit.account();
+        let folder = permit.path();
         let mut members = Self { list: Vec::new(), folder_bytes: folder.len(), paths_bytes: 0 };
         let mut seen = BTreeSet::new();
         for name in names.iter().filter(|name| seen.insert(*name)) {

@@ -26,8 +26,8 @@ pub(super) struct Origins<'a> {
 impl<'a> Origins<'a> {
     pub(super) fn of(state: &'a State, login: Login<'a>, resumed: &'a ResumedDownloads, folder: &str) -> Self {
         let account = &login.account.name;
-        let (is_ours, is_shared) =
-            (!state.allows(account, Right::Write, folder), state.owner_of(account, folder) != *account);
+        let is_ours = !state.allows(account, Right::Write, folder);
+        let is_shared = state.owner_of(account, folder) != *account;
         Self { state, login, resumed, is_ours, is_shared }
     }
 
@@ -80,7 +80,8 @@ pub(super) struct Offer {
 impl Offer {
     /// Reads a folder and those below it, except the `others`. Each entry uses up one of `entries_left`.
     pub(super) fn of(state: &State, login: Login<'_>, top: &str, others: &[String], entries_left: &mut usize) -> Self {
-        let (mut offer, mut folders) = (Self::default(), VecDeque::from([top.to_owned()]));
+        let mut offer = Self::default();
+        let mut folders = VecDeque::from([top.to_owned()]);
         let resumed = ResumedDownloads::of(state, &login.account.name);
         while let Some(folder) = folders.pop_front() {
             if !login.allows(Right::List, &folder) {
@@ -110,7 +111,8 @@ impl Offer {
         let rank = Reverse((is_new, file.arrived_ms));
         let at = self.files.partition_point(|other| Reverse((other.is_new, other.arrived_ms)) < rank);
         if at < SHOWN_MAX {
-            let (name, path) = (name.to_owned(), below(folder, name));
+            let path = below(folder, name);
+            let name = name.to_owned();
             let fetched_ms = origins.fetched_ms(file).filter(|_| !origins.is_shared);
             let is_available = flotilla_model::contents::is_available(origins.state, file.blob);
             self.files.insert(

@@ -71,7 +71,8 @@ impl Overview {
     pub(super) fn of(records: Records<'_>, viewer: &Viewer, path: &str) -> Self {
         let state = records.state;
         let Some(login) = state.login(&viewer.login) else { return Self::default() };
-        let (account, Viewer { language, now_ms, .. }) = (&login.account.name, viewer);
+        let account = &login.account.name;
+        let Viewer { language, now_ms, .. } = viewer;
         let folders = partners::folders_of(state, account, &|right, folder| login.allows(right, folder));
         let card_of = |folder: &PartnerFolder| Card::of(folder, !our_key(state, account, &folder.path).is_empty());
         let is_card = |folder: &&PartnerFolder| {
@@ -84,7 +85,8 @@ impl Overview {
         let mut here = Card { path: path.to_owned(), ..Card::default() };
         if let Some(folder) = nearest {
             let Card { names, needs_key, .. } = card_of(folder);
-            (here.names, here.needs_key) = (names, needs_key);
+            here.names = names;
+            here.needs_key = needs_key;
             here.title = folder.title.clone().filter(|_| folder.path == path).unwrap_or_default();
         }
         for due in deadlines::of(state, login, &folders, *language, *now_ms) {

@@ -113,7 +113,9 @@ fn page(
     session: &Session,
     secret: Option<[u8; CODE_SECRET_BYTES]>,
 ) -> Result<FactorPage, Problem> {
-    let (state, login, frame) = (&session.state, &session.login, Frame::of(session, head));
+    let state = &session.state;
+    let login = &session.login;
+    let frame = Frame::of(session, head);
     let factor = state.partners.second_factor(login);
     let secret = secret.map_or_else(random_bytes::<CODE_SECRET_BYTES>, Ok).map_err(internal)?;
     let limits = state.login(login).map(|login| login.limits()).unwrap_or_default();
@@ -161,7 +163,8 @@ async fn carry_out(
     session: &Session,
     fields: &Fields,
 ) -> Result<Option<HttpResponse>, Problem> {
-    let (login, language) = (&session.login, language::of(&session.state, head));
+    let login = &session.login;
+    let language = language::of(&session.state, head);
     if let Some(text) = obstacle(&session.state, login, language) {
         return Err(bad("the second factor cannot be changed here").explained(text));
     }

@@ -36,7 +36,8 @@ struct PasswordPage {
 
 impl PasswordPage {
     fn new(context: &Context, head: RequestHead<'_>, session: &Session, error: Option<String>) -> Self {
-        let (frame, state) = (Frame::of(session, head), &session.state);
+        let frame = Frame::of(session, head);
+        let state = &session.state;
         let characters_min = rules(context, state).chosen_characters_min();
         Self { advice: advice(context, state, frame.language), frame, characters_min, error }
     }

@@ -68,10 +68,11 @@ pub(super) async fn show(
     source: ReceiptSource,
 ) -> Result<HttpResponse, Problem> {
     let query = query(head)?;
-    let (contains, is_activity) = (query.contains.clone(), source == ReceiptSource::Activity);
+    let contains = query.contains.clone();
+    let is_activity = source == ReceiptSource::Activity;
     let applies = |state: &ListedState| !is_activity || !matches!(state, ListedState::Undelivered | ListedState::Held);
-    let (state, states) =
-        (query.state.name(), ListedState::ALL.into_iter().filter(applies).map(ListedState::name).collect());
+    let state = query.state.name();
+    let states = ListedState::ALL.into_iter().filter(applies).map(ListedState::name).collect();
     let (listing, slot) = list(context, &session.caller, source, query).await?;
     let log = if is_activity { "activity" } else { "transfers" };
     let page = ReceiptsPage { frame: Frame::of(&session, head), is_activity, log, contains, state, states, listing };

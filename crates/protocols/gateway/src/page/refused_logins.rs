@@ -65,7 +65,8 @@ pub(super) fn recent(
 ) -> Vec<RefusedLogin> {
     let mut lines: Vec<RefusedLogin> = Vec::new();
     for row in flotilla_receipts::refused_logins(records, login, now_ms.saturating_sub(RECENT_MS)) {
-        let (name, reason) = (row.login().unwrap_or(&row.account), reason(language, row));
+        let name = row.login().unwrap_or(&row.account);
+        let reason = reason(language, row);
         let is_own = name == login && row.protocol == Protocol::Https && row.remote == address;
         if !is_own && lines.len() < LINES_MAX && !lines.iter().any(|line| line.login == *name && line.reason == reason)
         {

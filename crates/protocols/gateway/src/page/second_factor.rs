@@ -89,7 +89,8 @@ async fn show(
     problem: Option<(StatusCode, String)>,
 ) -> Result<HttpResponse, Problem> {
     let internal = || Problem::new(&codes::INTERNAL, "the login cannot be sealed");
-    let (frame, factor) = (Frame::of_anybody(context, head), state.partners.second_factor(&half.account));
+    let frame = Frame::of_anybody(context, head);
+    let factor = state.partners.second_factor(&half.account);
     let set_up = match factor {
         Some(_) => None,
         None => Some(SetUp::new(&enrol(context, state, &half.account, head.client()).await?, &half.account, &frame)?),

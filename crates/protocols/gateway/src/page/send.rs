@@ -36,8 +36,12 @@ pub(super) async fn send(
     let body = Body::new(payload, context.counters.clone(), config.body_timeout, config.body_progress_bytes);
     let mut fields = Fields::new(body, boundary);
     session.state.release();
-    let (mut folder, mut into, mut is_signed, mut count) = (String::new(), String::new(), false, 0);
-    let (mut condition, mut taken) = (PutCondition::MustNotExist, Vec::new());
+    let mut folder = String::new();
+    let mut into = String::new();
+    let mut is_signed = false;
+    let mut count = 0;
+    let mut condition = PutCondition::MustNotExist;
+    let mut taken = Vec::new();
     while let Some(field) = fields.next().await? {
         match field.name().unwrap_or_default() {
             "csrf" => {

@@ -144,7 +144,9 @@ mod tests {
 
     #[test]
     fn conditions_are_evaluated_for_reads() {
-        let (same, later, earlier) = (http_date(NOW_MS), http_date(NOW_MS + 9000), http_date(NOW_MS - 9000));
+        let same = http_date(NOW_MS);
+        let later = http_date(NOW_MS + 9000);
+        let earlier = http_date(NOW_MS - 9000);
         let other = "\"x\"".to_owned();
         for (lines, expected) in [
             (vec![], Ok(())),
@@ -171,7 +173,8 @@ mod tests {
     #[test]
     fn conditions_are_evaluated_for_changes() {
         use PutCondition as C;
-        let (later, earlier) = (http_date(NOW_MS + 9000), http_date(NOW_MS - 9000));
+        let later = http_date(NOW_MS + 9000);
+        let earlier = http_date(NOW_MS - 9000);
         let other = "\"x\"".to_owned();
         let present = C::MustMatch(file().sha256);
         let failed = Err(FailedPrecondition::Failed);

@@ -51,7 +51,8 @@ pub(super) struct Progress {
 impl Part {
     /// Runs the checks that do not need the body.
     pub(super) fn check(&self) -> Result<(), Problem> {
-        let (offset, length) = (self.upload.offset(), self.upload.length);
+        let offset = self.upload.offset();
+        let length = self.upload.length;
         if self.length.is_some_and(|part| part > length - offset) {
             let detail = format!("only {} of the {length} bytes remain to be sent", length - offset);
             return Err(Problem::new(&codes::UPLOAD_LENGTH, detail).field("content-length"));

@@ -261,7 +261,8 @@ mod tests {
     #[test]
     fn the_name_is_found_among_other_metadata() {
         let [name, other] = ["in/ä b.csv", "x"].map(|text| FilePath::parse(text).unwrap());
-        let (named, filename) = (metadata_of(&name), format!("filename {}", STANDARD.encode("x")));
+        let named = metadata_of(&name);
+        let filename = format!("filename {}", STANDARD.encode("x"));
         assert_eq!(read_path(&named).unwrap(), name);
         assert_eq!(read_path(&filename).unwrap(), other);
         assert_eq!(read_path(&format!("{filename},filetype dGV4dA==,{named}")).unwrap(), name, "the path counts");

@@ -53,7 +53,8 @@ pub(super) async fn create(
 }
 
 async fn begin(context: &Context, head: RequestHead<'_>, caller: &Caller) -> Result<UploadId, Problem> {
-    let (account, state) = (&caller.account, context.state());
+    let account = &caller.account;
+    let state = context.state();
     let purpose = ConcatenationRole::parse(head)?;
     let length = match &purpose {
         ConcatenationRole::Whole(pieces) => {
@@ -131,7 +132,8 @@ pub(super) async fn append(
     check_media_type(head, MEDIA_TYPE)?;
     let offset = bytes(head, UPLOAD_OFFSET)?;
     let offset = offset.ok_or_else(|| Problem::header(UPLOAD_OFFSET, "the offset of the part is required"))?;
-    let (length, checksum) = (head.content_length()?, Checksum::parse(head.headers)?);
+    let length = head.content_length()?;
+    let checksum = Checksum::parse(head.headers)?;
     let active_part = context.parts.begin(&caller.account, id).await?;
     let (mut upload, permit) = find(&caller, id).await?;
     if upload.offset() != offset {
@@ -158,7 +160,9 @@ pub(super) async fn look(context: &Arc<Context>, head: RequestHead<'_>, id: Uplo
     context.parts.end(&caller.account, id).await?;
     let (mut upload, permit) = find(&caller, id).await?;
     if upload.is_complete() && upload.transfer.is_none() {
-        let (of_task, sender, owner) = (Arc::clone(context), head.sender(), caller.clone());
+        let of_task = Arc::clone(context);
+        let sender = head.sender();
+        let owner = caller.clone();
         let task = actix_web::rt::spawn(async move {
             let _slot = slot(&of_task, permit.state(), &owner.account)?;
             finish(&of_task, &sender, &owner, id).await

@@ -30,7 +30,8 @@ struct Inner {
 
 impl Activity {
     pub(crate) fn new(login_slot: Option<PreLoginSlot>, listed: ListedConnection) -> Self {
-        let (requests, idle_since) = (Cell::new(0), Cell::new(Instant::now()));
+        let requests = Cell::new(0);
+        let idle_since = Cell::new(Instant::now());
         Self(Rc::new(Inner {
             requests,
             idle_since,

@@ -28,8 +28,10 @@ pub(crate) struct OpenConnection(Arc<Inner>);
 
 impl Connections {
     pub(crate) fn new(metrics: Arc<Metrics>, limit: usize) -> Self {
-        let (leaving, draining) = (CancellationToken::new(), CancellationToken::new());
-        let (room, one_ended) = (WaitingRoom::default(), Notify::new());
+        let leaving = CancellationToken::new();
+        let draining = CancellationToken::new();
+        let room = WaitingRoom::default();
+        let one_ended = Notify::new();
         Self(Arc::new(Inner { metrics, limit: limit as u64, room, leaving, draining, one_ended }))
     }
 

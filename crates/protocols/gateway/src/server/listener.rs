@@ -51,8 +51,10 @@ pub(crate) fn server(
         // Our own limit sheds excess connections. actix's limit would only leave them in the kernel's queue.
         .max_concurrent_connections(usize::MAX >> 1)
         .listen("https", listener, move || {
-            let (accepting, config) = (Accepting::new(tls.clone(), &context, connections.clone()), config.clone());
-            let (app_context, expect_context) = (web::Data::from(context.clone()), context.clone());
+            let accepting = Accepting::new(tls.clone(), &context, connections.clone());
+            let config = config.clone();
+            let app_context = web::Data::from(context.clone());
+            let expect_context = context.clone();
             let draining = connections.draining();
             let app = App::new()
                 .app_data(app_context)

@@ -100,7 +100,8 @@ mod tests {
 
     #[test]
     fn a_connection_reads_again_when_its_handler_wants_more_or_is_gone() {
-        let (read_ahead, context) = (ReadAhead::default(), Context::from_waker(Waker::noop()));
+        let read_ahead = ReadAhead::default();
+        let context = Context::from_waker(Waker::noop());
         let may_read = || read_ahead.poll_credit(&context).is_ready();
         read_ahead.note_read(CREDIT_BYTES);
         assert_eq!([may_read(), may_read()], [false, true], "a request's head needs no handler");

@@ -70,7 +70,8 @@ pub(super) fn parse<'a>(text: &'a str, root: &str) -> Result<Document<'a>, Probl
 pub(super) fn names_of<'a, 'input: 'a>(
     properties: impl Iterator<Item = Node<'a, 'input>>,
 ) -> Result<Vec<Name>, Problem> {
-    let (mut names, mut bytes) = (Vec::new(), 0);
+    let mut names = Vec::new();
+    let mut bytes = 0;
     for property in properties {
         let (namespace, name) = name_of(property);
         bytes += escape(namespace).len() + name.len();
@@ -117,7 +118,8 @@ fn write_start_tag(element: Node<'_, '_>, text: &mut String) {
     // Writing to a string cannot fail.
     let _ = write!(text, "<{name} xmlns=\"{}\"", escape(namespace));
     for (number, attribute) in element.attributes().enumerate() {
-        let (name, value) = (attribute.name(), escape(attribute.value()));
+        let name = attribute.name();
+        let value = escape(attribute.value());
         let _ = match attribute.namespace() {
             None => write!(text, " {name}=\"{value}\""),
             // No other prefix may be bound to this namespace.

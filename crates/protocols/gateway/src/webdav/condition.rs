@@ -125,7 +125,9 @@ fn read_lists(mut rest: &str) -> Option<Vec<List>> {
     if rest.len() > BYTES_MAX {
         return None;
     }
-    let (mut lists, mut path, mut conditions_left) = (Vec::new(), None, CONDITIONS_MAX);
+    let mut lists = Vec::new();
+    let mut path = None;
+    let mut conditions_left = CONDITIONS_MAX;
     while !rest.is_empty() {
         if let Some(tagged) = rest.strip_prefix('<') {
             let (address, after) = tagged.split_once('>')?;
@@ -142,7 +144,8 @@ fn read_lists(mut rest: &str) -> Option<Vec<List>> {
 }
 
 fn read_conditions(rest: &str) -> Option<(Vec<Condition>, &str)> {
-    let (mut conditions, mut rest) = (Vec::new(), rest.trim_start());
+    let mut conditions = Vec::new();
+    let mut rest = rest.trim_start();
     loop {
         if let Some(after) = rest.strip_prefix(')') {
             return (!conditions.is_empty()).then_some((conditions, after));

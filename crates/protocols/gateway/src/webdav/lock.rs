@@ -32,7 +32,9 @@ where
     S: Stream<Item = Result<Bytes, PayloadError>> + Unpin,
 {
     let caller = authenticate(context, head).await?;
-    let (account, state, target) = (&caller.account, context.state(), PathTarget::parse(head.uri.path())?);
+    let account = &caller.account;
+    let state = context.state();
+    let target = PathTarget::parse(head.uri.path())?;
     let path = &spelled(&state, account, &target.clone().into_path());
     let expires_ms = now_ms() + 1000 * lifetime_s(text(head.headers, "timeout")?.as_deref());
     let body = read(context, payload).await?;
@@ -52,7 +54,8 @@ where
         };
         let owner = document.descendants().find(|node| node.has_tag_name((DAV, "owner")));
         let owner = owner.map(|owner| contents(owner, OWNER_BYTES_MAX).ok_or_else(owner_too_long)).transpose()?;
-        let (path, owner) = (path.clone(), owner.unwrap_or_default());
+        let path = path.clone();
+        let owner = owner.unwrap_or_default();
         (LockToken(new_id()), Lock { path, is_deep, is_shared: has("shared"), owner, expires_ms })
     };
     let permit = caller.permit(Operation::Lock { path: lock.path.clone(), is_deep: lock.is_deep }).await?;
@@ -77,7 +80,8 @@ where
 }
 
 pub(crate) async fn unlock(context: &Context, head: RequestHead<'_>) -> Result<HttpResponse, Problem> {
-    let (account, state) = (authenticate(context, head).await?.account, context.state());
+    let account = authenticate(context, head).await?.account;
+    let state = context.state();
     let path = &spelled(&state, &account, &PathTarget::parse(head.uri.path())?.into_path());
     let named =
         text(head.headers, "lock-token")?.ok_or_else(|| Problem::header("lock-token", "the header is missing"))?;

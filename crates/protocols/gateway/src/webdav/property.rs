@@ -113,7 +113,8 @@ impl Resource<'_> {
 
     /// Writes the `response` element for this resource.
     pub(super) fn write(&self, text: &mut String, wanted: &RequestedProperties) {
-        let (mut found, mut missing) = (String::new(), String::new());
+        let mut found = String::new();
+        let mut missing = String::new();
         match wanted {
             RequestedProperties::All | RequestedProperties::Names => {
                 let is_named = *wanted == RequestedProperties::Names;
@@ -167,8 +168,8 @@ pub(super) fn status(text: &mut String, properties: &str, status: &str) {
 }
 
 pub(super) fn active_lock(token: LockToken, lock: &Lock) -> String {
-    let (scope, depth) =
-        (if lock.is_shared { "shared" } else { "exclusive" }, if lock.is_deep { "infinity" } else { "0" });
+    let scope = if lock.is_shared { "shared" } else { "exclusive" };
+    let depth = if lock.is_deep { "infinity" } else { "0" };
     let left_s = lock.expires_ms.saturating_sub(flotilla_clock::now_ms()).div_ceil(1000);
     let owner = match lock.owner.len() {
         0 => String::new(),

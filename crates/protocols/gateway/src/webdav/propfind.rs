@@ -58,10 +58,13 @@ where
     let permit = caller.permit(Operation::Inspect(target.into_path())).await?;
     let entry = if permit.path().is_empty() { None } else { Some(permit.entry()?) };
     let file = entry.and_then(|entry| entry.file()).cloned();
-    let (state, path, is_folder) = (permit.state(), permit.path(), file.is_none());
+    let state = permit.state();
+    let path = permit.path();
+    let is_folder = file.is_none();
     let record = state.folder(&caller.account, path).map(|folder| folder.record().clone());
     let quota = quota(state, &state.owner_of(&caller.account, path));
-    let (own, mut first) = (PropertyScope { permit: permit.clone(), wanted, quota }, FIRST.to_owned());
+    let own = PropertyScope { permit: permit.clone(), wanted, quota };
+    let mut first = FIRST.to_owned();
     let name = path.rsplit('/').next().unwrap_or_default().to_owned();
     own.write(&mut first, path, &own.locks(), &Entry { name, file, folder: record });
     if is_folder && lists_entries(depth)? {
@@ -89,7 +92,8 @@ struct PropertyScope {
 
 impl ListingFormat for PropertyScope {
     fn write_entries(&mut self, piece: &mut ListingChunk<'_>) {
-        let (locks, folder) = (self.locks(), self.permit.path());
+        let locks = self.locks();
+        let folder = self.permit.path();
         while let Some(entry) = piece.next_entry() {
             let path = if folder.is_empty() { entry.name.clone() } else { format!("{folder}/{}", entry.name) };
             self.write(&mut piece.text, &path, &locks, &entry);
@@ -161,8 +165,8 @@ fn wanted(body: &str) -> Result<RequestedProperties, Problem> {
     let child = |name| document.root_element().children().find(|node| node.has_tag_name((DAV, name)));
     Ok(match (child("prop"), child("propname")) {
         (Some(listed), _) => {
-            let (mut names, mut seen) =
-                (names_of(listed.children().filter(|node| node.is_element()))?, BTreeSet::new());
+            let mut names = names_of(listed.children().filter(|node| node.is_element()))?;
+            let mut seen = BTreeSet::new();
             // A repeated name would repeat its value.
             names.retain(|name| seen.insert(name.clone()));
             RequestedProperties::Listed(names)

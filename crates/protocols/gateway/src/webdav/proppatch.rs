@@ -78,7 +78,8 @@ fn changes(body: &str) -> Result<Vec<PropertyUpdate>, Problem> {
         }
     }
     let names = names_of(properties.iter().map(|(property, _)| *property))?;
-    let (mut changes, mut left_bytes) = (Vec::new(), VALUES_BYTES_MAX);
+    let mut changes = Vec::new();
+    let mut left_bytes = VALUES_BYTES_MAX;
     for (name, (property, sets)) in names.into_iter().zip(properties) {
         let value = sets.then(|| contents(property, left_bytes).ok_or_else(values_too_long)).transpose()?;
         left_bytes -= value.as_ref().map_or(0, String::len);

@@ -130,7 +130,8 @@ async fn connections_are_bounded() {
 /// Opens silent connections that begin with `first`, and waits until the gateway has kept or refused each.
 async fn silent(rig: &Rig, source: &str, first: &str, count: u64, kept: u64) -> Vec<TcpStream> {
     let refused = || rig.metrics.connections_refused.load(Ordering::Relaxed);
-    let (expected, mut streams) = ((open(rig) + kept, refused() + count - kept), Vec::new());
+    let expected = (open(rig) + kept, refused() + count - kept);
+    let mut streams = Vec::new();
     for _ in 0..count {
         let socket = TcpSocket::new_v4().unwrap();
         socket.bind(format!("{source}:0").parse().unwrap()).unwrap();
@@ -188,7 +189,9 @@ async fn shutdown_lets_transfers_in_progress_finish() {
     assert_eq!(down.status().await, 200);
     wait_until("the upload runs", || rig.metrics.shared.uploads_in_flight.load(Ordering::Relaxed) == 1).await;
 
-    let (log, metrics, address) = (rig.log.clone(), rig.metrics.clone(), rig.gateway.local_addr());
+    let log = rig.log.clone();
+    let metrics = rig.metrics.clone();
+    let address = rig.gateway.local_addr();
     let stop = tokio::spawn(rig.gateway.stop(Duration::from_secs(20)));
     idle.until_closed().await;
     let is_refused = || std::net::TcpStream::connect(address).is_err();

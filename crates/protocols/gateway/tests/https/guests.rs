@@ -29,7 +29,9 @@ fn mailed(rig: &Rig) -> (GrantId, String) {
 }
 
 fn invite(rig: &Rig, lifetime_ms: u64) -> (GrantId, String) {
-    let (account, login, by) = (name("ann"), name("ann"), "ada".to_owned());
+    let account = name("ann");
+    let login = name("ann");
+    let by = "ada".to_owned();
     rig.log.apply(Command::from(Invite { account, login, language: String::new(), lifetime_ms, by, now_ms: now_ms() }));
     mailed(rig)
 }
@@ -103,7 +105,8 @@ async fn rule_1_while_the_door_is_off_its_paths_do_not_exist() {
 #[tokio::test(flavor = "multi_thread")]
 async fn rule_2_a_guests_cookie_opens_no_account_and_an_accounts_cookie_no_grant() {
     let (rig, id, secret) = invited().await;
-    let (home, partner) = (format!("/guest/{id}/"), visit(&rig).await.cookie);
+    let home = format!("/guest/{id}/");
+    let partner = visit(&rig).await.cookie;
     assert!(!knock(&rig, &"0".repeat(40)).await.headers().contains_key("set-cookie"));
     let from_elsewhere = post(&rig, "/guest/", &format!("secret={secret}")).header("sec-fetch-site", "cross-site");
     assert_eq!(from_elsewhere.send().await.unwrap().status(), StatusCode::FORBIDDEN);
@@ -196,7 +199,8 @@ async fn rule_7_closed_links_get_one_page_and_all_names_one_answer() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_browser_can_be_the_guest_of_two_grants() {
     let (rig, invitation, first) = invited().await;
-    let (language, remote) = (String::new(), String::new());
+    let language = String::new();
+    let remote = String::new();
     rig.log.apply(Command::from(RequestReset { login: name("ann"), language, remote, now_ms: now_ms() }));
     let (reset, second) = mailed(&rig);
     let cookies = [cookie_of(&knock(&rig, &first).await), cookie_of(&knock(&rig, &second).await)];

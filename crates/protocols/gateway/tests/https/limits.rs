@@ -27,7 +27,8 @@ fn body(method: &str, namespace: &str, inner: &str) -> String {
 async fn xml_over_a_limit_is_refused_and_changes_nothing() {
     let rig = rig().await;
     rig.put("/files/a", "hello").await;
-    let (all, naming) = (["PROPFIND", "PROPPATCH", "LOCK"], ["PROPFIND", "PROPPATCH"]);
+    let all = ["PROPFIND", "PROPPATCH", "LOCK"];
+    let naming = ["PROPFIND", "PROPPATCH"];
     let many = |count: usize| "<n:a/>".repeat(count);
     for (methods, namespace_bytes, inner, reason) in [
         (&all[..], 1, "<a>".repeat(4000) + &"</a>".repeat(4000), "nested"),
@@ -56,7 +57,8 @@ async fn repeated_names_and_many_locks_do_not_inflate_a_response() {
     let property = format!("<n:a><n:b xml:lang='en'>{}</n:b></n:a>", "v".repeat(10_000));
     assert_eq!(send(&rig, "PROPPATCH", "/files/a", body("PROPPATCH", "u}&lt;", &property)).await.status(), 207);
     let now_ms = flotilla_clock::now_ms();
-    let (owner, expires_ms) = ("o".repeat(4000), now_ms + 600_000);
+    let owner = "o".repeat(4000);
+    let expires_ms = now_ms + 600_000;
     let lock = Lock { path: "a".to_owned(), is_deep: true, is_shared: true, owner, expires_ms };
     for token in 1..=100 {
         rig.log.apply(Command::Files(LockEntry {

@@ -21,8 +21,8 @@ async fn with_links() -> (Rig, Visit) {
     let rig = rig().await;
     rig.put("/files/out/a.html", "<b>hello</b>").await;
     for kind in [Integration::MAIL, "scanner"] {
-        let (name, integration) =
-            (kind.parse().unwrap(), Integration { kind: kind.to_owned(), ..Integration::default() });
+        let name = kind.parse().unwrap();
+        let integration = Integration { kind: kind.to_owned(), ..Integration::default() };
         rig.log.apply(Command::Integrations(PutIntegration { name, integration, expected_version: None, now_ms: 1 }));
     }
     rig.log.set("Mail.server", Integration::MAIL);
@@ -174,7 +174,8 @@ async fn rule_11_uploads_stay_in_their_folder_and_within_their_size_and_are_not_
 async fn only_the_form_for_a_new_code_replaces_a_valid_one_and_a_link_without_files_loses_no_use() {
     let (rig, visit) = with_links().await;
     make(&rig, &visit, ("path", "out/a.html")).await;
-    let (id, secret) = (*rig.log.state().grants.last().unwrap().0, "1".repeat(40));
+    let id = *rig.log.state().grants.last().unwrap().0;
+    let secret = "1".repeat(40);
     let note = GrantMailNote::Secret(link_secret_hash(&secret).unwrap());
     rig.log.apply(Command::Grants(NoteGrantMail { id, note, now_ms: now_ms() }));
     let knock = |fields: &str| {

@@ -116,7 +116,8 @@ impl TestLog {
 
     /// Claims and completes an event, as a worker does.
     pub(crate) fn work_off(&self) -> EventId {
-        let (node, session) = (NodeId(1), SessionId(1));
+        let node = NodeId(1);
+        let session = SessionId(1);
         let claim = Command::Queue(Claim { node, session, count: 1, steal_after_ms: 0, now_ms: 2 });
         let Outcome::Claimed { leases, .. } = self.apply(&claim) else { panic!("not claimed") };
         let (event, attempt) = leases[0];
@@ -140,7 +141,9 @@ pub(crate) fn three_nodes() -> TestLog {
             let created_by = "admin".to_owned();
             log.apply(Command::Members(CreateJoinToken { secret_hash, expires_ms: 1000, created_by, now_ms: 1 }));
         }
-        let (mesh_address, admin_url, transfer_url) = (format!("node{number}:1"), String::new(), String::new());
+        let mesh_address = format!("node{number}:1");
+        let admin_url = String::new();
+        let transfer_url = String::new();
         let authority = Authority {
             fingerprint: format!("ca{number}"),
             certificate_pem: "PEM".to_owned(),

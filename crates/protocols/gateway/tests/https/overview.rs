@@ -17,7 +17,8 @@ fn rule(folder: &str, rights: &[Right]) -> FolderRights {
 
 fn add_login(rig: &Rig, login: &str, kind: LoginKind, settings: Vec<StoredSetting>) {
     let password = rig.log.state().partners.login_row(&name("ann")).map(|row| row.password.clone());
-    let (of, new) = (Some(LoginOf { account: name("ann"), kind }), PutAccount::new(name(login), now_ms()));
+    let of = Some(LoginOf { account: name("ann"), kind });
+    let new = PutAccount::new(name(login), now_ms());
     rig.log.apply(flotilla_model::Command::Partners(PutAccount(PutAccount { login: of, password, settings, ..new })));
 }
 

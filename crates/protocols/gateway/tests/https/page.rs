@@ -231,7 +231,8 @@ async fn a_hostile_name_is_displayed_harmlessly() {
     let hostile = "<img src=x onerror=alert(1)>\" onmouseover=\"alert(2)&'.html";
     let path = FilePath::parse(hostile).unwrap();
     rig.put("/files/x", "<script>alert(1)</script>").await;
-    let (from, to) = (FilePath::parse("x").unwrap(), path);
+    let from = FilePath::parse("x").unwrap();
+    let to = path;
     rig.log.apply(Command::Files(MoveFile { account: name("ann"), from, to, overwrite: false, now_ms: 1 }));
     let visit = visit(&rig).await;
     let page = visit.page(&rig, "/web/files/").await;
@@ -314,7 +315,8 @@ async fn selected_files_download_as_one_archive_and_are_recorded_as_fetched() {
     let file = folder.path().join("in.zip");
     std::fs::write(&file, archive.bytes().await.unwrap()).unwrap();
     let listed = std::process::Command::new("python3").args(["-X", "utf8", "-c", LIST]).arg(&file).output().unwrap();
-    let (text, errors) = (String::from_utf8_lossy(&listed.stdout), String::from_utf8_lossy(&listed.stderr));
+    let text = String::from_utf8_lossy(&listed.stdout);
+    let errors = String::from_utf8_lossy(&listed.stderr);
     let names: Vec<_> = text.lines().map(|line| line.rsplit_once(' ').unwrap().0).collect();
     assert_eq!(names, ["ä b.csv 5", "d/e/large 300000", "d/none/ 0", "empty 0"], "{errors}");
     let fetched = || {
@@ -417,7 +419,9 @@ async fn a_key_form_is_applied_once_and_atomically() {
 #[tokio::test(flavor = "multi_thread")]
 async fn pasting_a_key_again_keeps_the_limits_set_by_an_administrator() {
     let rig = rig().await;
-    let (visit, text, networks) = (visit(&rig).await, public_keys(1), ["192.0.2.0/24".to_owned()]);
+    let visit = visit(&rig).await;
+    let text = public_keys(1);
+    let networks = ["192.0.2.0/24".to_owned()];
     let limited = flotilla_ssh_keys::NewKeys {
         text: &text,
         label: Some("desk"),

@@ -6,7 +6,8 @@ use crate::rig::rig;
 #[tokio::test(flavor = "multi_thread")]
 async fn hostile_paths_are_refused() {
     let rig = rig().await;
-    let (component, deep) = ("x".repeat(256), "d/".repeat(2100));
+    let component = "x".repeat(256);
+    let deep = "d/".repeat(2100);
     for (path, status) in [
         ("/files/../etc/passwd", 400),
         ("/files/a/../../b", 400),

@@ -431,7 +431,8 @@ async fn an_upload_does_not_expire_while_its_client_is_sending() {
     let rig = rig().await;
     // Caches the password, since the first check is slow on a busy machine.
     create(&rig, "other", 1).await;
-    let (id, now_ms) = (UploadId(7), rig.log.state().clock_ms());
+    let id = UploadId(7);
+    let now_ms = rig.log.state().clock_ms();
     rig.log.apply(Command::Uploads(OpenUpload(OpenUpload {
         account: name("ann"),
         id,

@@ -153,7 +153,8 @@ async fn folders_are_copied_and_moved() {
 #[tokio::test(flavor = "multi_thread")]
 async fn different_spellings_of_a_name_address_the_same_file() {
     let rig = rig().await;
-    let (short, long) = ("/files/%C3%BC/%C3%A4.txt", "/files/u%CC%88/a%CC%88.txt");
+    let short = "/files/%C3%BC/%C3%A4.txt";
+    let long = "/files/u%CC%88/a%CC%88.txt";
     rig.put(long, "mac").await;
     assert_eq!(rig.get(short).await, "mac");
     assert_eq!(rig.put(short, "linux").await.status(), 204);
@@ -319,7 +320,8 @@ async fn a_file_is_renamed_only_if_the_precondition_holds() {
     // This node's state is stale.
     rig.log.lag();
     rig.put("/files/a", "other").await;
-    let (old, new) = (etag(b"hello"), etag(b"other"));
+    let old = etag(b"hello");
+    let new = etag(b"other");
     for (name, value, status) in [
         ("if-match", old.as_str(), 412),
         ("if-none-match", "*", 412),

@@ -125,12 +125,14 @@ impl Inbox {
     /// Carries out a message, or defers it if it needs random access.
     pub(super) fn handle(&mut self, message: Message) -> Result<(), Problem> {
         if self.needs_random_access(&message) {
-            (self.deferred, self.end) = (Some(message), Some(End::Rewritten));
+            self.deferred = Some(message);
+            self.end = Some(End::Rewritten);
             return Ok(());
         }
         match message {
             Message::Write(write, _room) => {
-                let (id, result) = (write.id, self.place(write));
+                let id = write.id;
+                let result = self.place(write);
                 self.answers.done(id, result.clone());
                 result
             }
@@ -139,7 +141,8 @@ impl Inbox {
     }
 
     fn needs_random_access(&self, message: &Message) -> bool {
-        let (extent, next) = (&self.extent, self.extent.next);
+        let extent = &self.extent;
+        let next = self.extent.next;
         // The end of the last buffered write that begins before an offset.
         let ahead_end = |offset: u64| {
             self.ahead.range(..offset).next_back().map_or(0, |(at, (length, ..))| at.saturating_add(*length as u64))

@@ -67,7 +67,8 @@ impl Upload {
         readable: Option<&FileRecord>,
     ) -> Self {
         let (messages, receiver) = mpsc::unbounded_channel();
-        let (live_attributes, path) = (upload.live_attributes(), upload.permit().path().to_owned());
+        let live_attributes = upload.live_attributes();
+        let path = upload.permit().path().to_owned();
         let counters = Arc::clone(&partner.shared.partners.counters);
         let may_read_former = matches!(
             (upload.former(), readable),
@@ -80,7 +81,9 @@ impl Upload {
         // The task ends on the file's CLOSE or after the connection closes. The server waits for it at shutdown.
         // The future has 16 KB, which tokio would copy several times without the box.
         let task = partner.shared.port.tasks.spawn(Box::pin(receiving.run()));
-        let (room, is_changed, was_read) = (Arc::new(Semaphore::new(WAITING_BYTES_MAX)), false.into(), false.into());
+        let room = Arc::new(Semaphore::new(WAITING_BYTES_MAX));
+        let is_changed = false.into();
+        let was_read = false.into();
         Self { path, messages, room, memory, live_attributes, is_readable, is_changed, was_read, task }
     }
 

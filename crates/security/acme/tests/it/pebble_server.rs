@@ -45,7 +45,8 @@ impl Pebble {
         let tls_port = options.tls_port.map_or_else(free_port, Ok)?;
         let [port, http_port, name_server] = [free_port()?, free_port()?, free_port()?];
         let directory_url = format!("https://127.0.0.1:{port}/dir");
-        let (folder, processes) = (tempfile::tempdir()?, Mutex::default());
+        let folder = tempfile::tempdir()?;
+        let processes = Mutex::default();
         let pebble = Self { directory_url, http_port, tls_port, port, name_server, folder, processes };
         let own = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()])?;
         std::fs::write(pebble.certificate_file(), own.cert.pem())?;

@@ -200,7 +200,8 @@ mod tests {
     use super::*;
 
     fn run(cipher: &mut ContentCipher, input: &[u8], size: usize) -> Vec<u8> {
-        let (mut all, mut output) = (Vec::new(), Vec::new());
+        let mut all = Vec::new();
+        let mut output = Vec::new();
         for piece in input.chunks(size) {
             assert!(cipher.push(piece, &mut output).is_ok());
             all.extend_from_slice(&output);
@@ -210,7 +211,8 @@ mod tests {
 
     #[test]
     fn gcm_in_pieces_equals_the_gcm_of_ring() {
-        let (key, nonce) = ([7; 32], [9; NONCE_BYTES]);
+        let key = [7; 32];
+        let nonce = [9; NONCE_BYTES];
         let whole = LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &key).unwrap());
         for (length, size) in (0..70).flat_map(|length| [1, 7, 16, 100].map(|size| (length, size))) {
             let plain: Vec<u8> = (0..length).collect();

@@ -80,7 +80,8 @@ impl Envelope {
     /// Performs at most one RSA operation, for the first recipient that is one of `ours`.
     pub(crate) fn open(head: &Head<'_>, ours: &[Identity], policy: &Policy) -> Result<Self, Cause> {
         let algorithm = head.content_info.child(1)?;
-        let (cipher, parameters) = (oid::cipher(algorithm)?, algorithm.child(1)?);
+        let cipher = oid::cipher(algorithm)?;
+        let parameters = algorithm.child(1)?;
         if policy.refuses_legacy && cipher == Cipher::TripleDesCbc {
             return Err(Cause::Forbidden(cipher.to_string()));
         }
@@ -140,7 +141,8 @@ fn decrypt_key(
     cipher: Cipher,
     policy: &Policy,
 ) -> Result<(KeyTransport, Zeroizing<Vec<u8>>), Cause> {
-    let (algorithm, encrypted) = (recipient.child(2)?, recipient.child(3)?.octets());
+    let algorithm = recipient.child(2)?;
+    let encrypted = recipient.child(3)?.octets();
     let private = &identity.0.decryption;
     let (transport, decrypted) = match algorithm.kind()? {
         oid::RSA if policy.oaep_only => return Err(Cause::Forbidden("RSA without OAEP".to_owned())),

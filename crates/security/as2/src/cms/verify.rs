@@ -58,7 +58,8 @@ fn verify_signer(
     content: &impl SignedContent,
     certificates: &[Certificate],
 ) -> Result<Signature, Cause> {
-    let (reference, digest) = (signer.child(1)?, oid::digest(signer.child(2)?)?);
+    let reference = signer.child(1)?;
+    let digest = oid::digest(signer.child(2)?)?;
     let attributes = signer.children.get(3).filter(|field| field.tag == context(0));
     let next = 3 + usize::from(attributes.is_some());
     let (scheme, salt_bytes) = scheme(signer.child(next)?, digest)?;

@@ -60,7 +60,8 @@ fn decode_in(charset: &str, bytes: &[u8]) -> Option<String> {
 fn decode_words(mut text: &str) -> String {
     let mut decoded = String::new();
     while let Some((before, rest)) = text.split_once("=?") {
-        let (mut words, start) = (Vec::new(), &text[before.len()..]);
+        let mut words = Vec::new();
+        let start = &text[before.len()..];
         decoded.push_str(before);
         text = start;
         while let Some((charset, bytes, after)) = encoded_word(text.trim_start()) {

@@ -12,7 +12,8 @@ impl Parameterised {
         let is_all_quoted =
             text.split(';').next().is_some_and(|first| first.starts_with('"') && !first[1..].contains('"'));
         let text = if is_all_quoted { unquote(text) } else { text.to_owned() };
-        let (mut is_quoted, mut is_escaped) = (false, false);
+        let mut is_quoted = false;
+        let mut is_escaped = false;
         let mut parts = text.split(|character| {
             is_quoted ^= character == '"' && !is_escaped;
             is_escaped = is_quoted && character == '\\' && !is_escaped;
@@ -44,7 +45,10 @@ impl Parameterised {
 /// Replaces each byte of a comment in parentheses with a space, so that all other text keeps its position. Comments nest, and a backslash
 /// escapes a parenthesis (RFC 5322). A comment that is never closed stays.
 pub(crate) fn without_comments(text: &str) -> String {
-    let (mut result, mut depth, mut start, mut is_escaped) = (String::new(), 0_usize, 0, false);
+    let mut result = String::new();
+    let mut depth = 0_usize;
+    let mut start = 0;
+    let mut is_escaped = false;
     for (at, character) in text.char_indices() {
         match character {
             '(' if depth == 0 => (depth, start) = (1, at),

@@ -52,7 +52,8 @@ impl Multipart {
     ) -> Result<(), Cause> {
         self.held.extend_from_slice(input);
         let delimiter_bytes = self.delimiter.needle().len();
-        let (mut emitted, mut searched) = (0, 0);
+        let mut emitted = 0;
+        let mut searched = 0;
         let certain = loop {
             if self.section == Section::Epilogue {
                 break self.held.len();

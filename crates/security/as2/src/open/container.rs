@@ -99,7 +99,8 @@ impl Layer {
                 if state.compression.replace(Compression::BeforeSigning).is_some() {
                     return Err(Cause::Unsupported("compression inside compression".to_owned()));
                 }
-                let (zlib, buffer) = (Decompress::new(true), vec![0; INFLATION_BUFFER_BYTES]);
+                let zlib = Decompress::new(true);
+                let buffer = vec![0; INFLATION_BUFFER_BYTES];
                 Ok(Self::Compressed(Box::new(Inflation {
                     zlib,
                     buffer,
@@ -158,10 +159,12 @@ struct Inflation {
 impl Inflation {
     fn push(&mut self, mut bytes: &[u8], state: &mut State) -> Result<(), Cause> {
         while !self.is_complete {
-            let (read, written) = (self.zlib.total_in(), self.zlib.total_out());
+            let read = self.zlib.total_in();
+            let written = self.zlib.total_out();
             let status = self.zlib.decompress(bytes, &mut self.buffer, FlushDecompress::None);
             self.is_complete = status.map_err(|_| Cause::Decompression)? == Status::StreamEnd;
-            let (read, written) = ((self.zlib.total_in() - read) as usize, (self.zlib.total_out() - written) as usize);
+            let read = (self.zlib.total_in() - read) as usize;
+            let written = (self.zlib.total_out() - written) as usize;
             let factor = state.policy.inflation_max;
             if self.zlib.total_out().saturating_sub(FREE_INFLATION_BYTES)
                 > self.zlib.total_in().saturating_mul(factor.into())

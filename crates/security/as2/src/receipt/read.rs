@@ -65,7 +65,8 @@ impl Receipt {
             ..Policy::default()
         };
         let mut opener = Opener::for_receipt(headers, Keys { ours: Vec::new(), partner: partner.to_vec() }, policy);
-        let (mut report, mut rest) = (Vec::new(), body);
+        let mut report = Vec::new();
+        let mut rest = body;
         while !rest.is_empty() {
             rest = &rest[opener.push(rest, &mut report)..];
         }
@@ -117,7 +118,8 @@ fn read_fields(bytes: &[u8]) -> Headers {
 /// Leaves out comments around an identifier in angle brackets. Parentheses in other places may belong to the identifier.
 fn identifier_in(value: &str) -> &str {
     let plain = without_comments(value);
-    let (start, identifier) = (plain.len() - plain.trim_start().len(), plain.trim());
+    let start = plain.len() - plain.trim_start().len();
+    let identifier = plain.trim();
     if identifier.starts_with('<') && identifier.ends_with('>') {
         &value[start..start + identifier.len()]
     } else {

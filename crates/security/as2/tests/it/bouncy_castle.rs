@@ -36,7 +36,8 @@ fn its_messages_are_opened() {
         "base64 zlib SHA256withRSA AES128_CBC",
         "base64 SHA256withRSA",
     ];
-    let (folder, file) = (Folder::new(), [&noise(20_000), FILE].concat());
+    let folder = Folder::new();
+    let file = [&noise(20_000), FILE].concat();
     folder.write("file", &file);
     java(&folder, &[&["send"], &cases[..]].concat());
     for (number, case) in cases.iter().enumerate() {
@@ -58,7 +59,8 @@ fn it_opens_our_messages() {
     modern.signing.as_mut().unwrap().scheme = SignatureScheme::Pss;
     modern.encryption.as_mut().unwrap().key_transport = KeyTransport::Oaep(DigestAlgorithm::Sha256);
     cases.extend([modern, Sealing { is_base64: true, ..sealing(true, true, None) }]);
-    let (folder, file) = (Folder::new(), [&noise(100_000), FILE].concat());
+    let folder = Folder::new();
+    let file = [&noise(100_000), FILE].concat();
     let mut mics = Vec::new();
     for (number, sealing) in cases.iter().enumerate() {
         let (message, mic) = seal(sealing, &file);

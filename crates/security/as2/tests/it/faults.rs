@@ -10,7 +10,8 @@ fn request(options: &str) -> Document {
 
 #[test]
 fn line_ends_are_hashed_as_received_unless_the_partner_converts_them() {
-    let (sent, hashed) = (b"Content-Type: text/plain\r\n\r\na\nb\r\n", b"Content-Type: text/plain\r\n\r\na\r\nb\r\n");
+    let sent = b"Content-Type: text/plain\r\n\r\na\nb\r\n";
+    let hashed = b"Content-Type: text/plain\r\n\r\na\r\nb\r\n";
     let converting = multipart(sent, &signature_part(&Signing::new(ALICE.clone()).detached(hashed, NOW_MS).unwrap()));
     assert_eq!(open(&converting).unwrap_err().cause, Cause::ContentChanged);
     for (message, mic) in [(converting, sha256_mic(hashed)), (signed_by(&ALICE, sent), sha256_mic(sent))] {

@@ -10,7 +10,10 @@ const MIB: usize = 1024 * 1024;
 fn pipe(sealing: &Sealing<'_>, policy: Policy, piece: &[u8], count: usize) -> (Result<Verdict, Failure>, usize) {
     // The outermost layer is a container, whose headers are the same for all files.
     let mut opener = Opener::new(&seal(sealing, b"").0.headers, keys(), policy);
-    let (mut sealer, mut body, mut batch, mut largest) = (Sealer::new(sealing).unwrap(), Vec::new(), Vec::new(), 0);
+    let mut sealer = Sealer::new(sealing).unwrap();
+    let mut body = Vec::new();
+    let mut batch = Vec::new();
+    let mut largest = 0;
     let mut drain = |body: &mut Vec<u8>| {
         let mut rest = body.as_slice();
         while !rest.is_empty() {
@@ -48,7 +51,8 @@ fn memory_does_not_grow_with_the_file() {
         return assert!(report.contains("1 passed"), "{report}");
     }
     let megabytes = std::env::var("AS2_MEGABYTES").map_or(12, |text| text.parse().unwrap());
-    let (piece, sealing) = (noise(MIB / 16), sealing(true, true, Some(Compression::BeforeSigning)));
+    let piece = noise(MIB / 16);
+    let sealing = sealing(true, true, Some(Compression::BeforeSigning));
     pipe(&sealing, Policy::default(), &piece, 32).0.unwrap();
     let before = peak_memory_bytes();
     let verdict = pipe(&sealing, Policy::default(), &piece, megabytes * 16).0.unwrap();
@@ -58,7 +62,8 @@ fn memory_does_not_grow_with_the_file() {
 
 #[test]
 fn inflation_is_bounded_in_total_and_in_each_batch() {
-    let (zeros, sealing) = (vec![0; MIB], sealing(false, false, Some(Compression::BeforeSigning)));
+    let zeros = vec![0; MIB];
+    let sealing = sealing(false, false, Some(Compression::BeforeSigning));
     let (verdict, largest) = pipe(&sealing, lenient(), &zeros, 40);
     assert_eq!(verdict, Err(Failure { answer: Problem::DecompressionFailed, cause: Cause::Inflation(250) }));
     assert!(largest < MIB + MIB / 2, "{largest}");

@@ -88,7 +88,8 @@ fn a_wrong_micalg_is_tolerated_in_short_messages_and_a_missing_one_in_all() {
 #[test]
 fn the_file_name_is_known_before_the_first_byte() {
     let (message, _) = seal(&sealing(true, true, None), FILE);
-    let (mut opener, mut file) = (Opener::new(&message.headers, keys(), Policy::default()), Vec::new());
+    let mut opener = Opener::new(&message.headers, keys(), Policy::default());
+    let mut file = Vec::new();
     for byte in message.body.chunks(1) {
         assert_eq!(opener.push(byte, &mut file), 1);
         assert!(file.is_empty() || opener.file_name() == Some("order 1.edi"));
@@ -99,8 +100,8 @@ fn the_file_name_is_known_before_the_first_byte() {
 #[test]
 fn openers_and_sealers_can_move_between_threads() {
     let (message, _) = seal(&sealing(false, false, None), b"");
-    let (opener, sealer) =
-        (Opener::new(&message.headers, keys(), lenient()), Sealer::new(&sealing(true, true, None)).unwrap());
+    let opener = Opener::new(&message.headers, keys(), lenient());
+    let sealer = Sealer::new(&sealing(true, true, None)).unwrap();
     let finish = move || opener.finish(&mut Vec::new()).is_ok() && sealer.finish(&mut Vec::new()).is_ok();
     assert!(std::thread::spawn(finish).join().unwrap());
 }

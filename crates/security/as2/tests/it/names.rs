@@ -97,7 +97,8 @@ fn a_generated_identity_signs_and_decrypts() {
     );
     assert_eq!(certificate.fingerprint(), ring::digest::digest(&ring::digest::SHA256, certificate.der()).as_ref());
     assert_eq!(format!("{identity:?}"), format!("Identity(Certificate(CN=Acme AS2, serial {}))", certificate.serial()));
-    let (signing, encryption) = (Some(Signing::new(identity.clone())), Some(Encryption::new(certificate.clone())));
+    let signing = Some(Signing::new(identity.clone()));
+    let encryption = Some(Encryption::new(certificate.clone()));
     let (message, _) = seal(&Sealing { signing, encryption, ..sealing(true, true, None) }, FILE);
     let keys = Keys { ours: vec![identity], partner: vec![certificate] };
     assert_eq!(open_with(&message, keys, Policy::default(), 1000).unwrap().0, FILE);

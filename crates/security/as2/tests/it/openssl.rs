@@ -68,7 +68,8 @@ fn a_renewed_certificate_with_the_same_key_is_accepted_and_a_short_key_is_not() 
 
 #[test]
 fn its_envelopes_are_decrypted() {
-    let (folder, file) = (Folder::new(), noise(20_000));
+    let folder = Folder::new();
+    let file = noise(20_000);
     folder.write("entity", entity(&file));
     folder.write("signed", folder.openssl(&format!("{SIGN} -crlfeol")));
     let oaep = "-keyopt rsa_padding_mode:oaep";
@@ -103,7 +104,8 @@ fn its_envelopes_are_decrypted() {
 
 #[test]
 fn it_decrypts_and_verifies_our_messages() {
-    let (folder, file) = (Folder::new(), [&noise(100_000), FILE].concat());
+    let folder = Folder::new();
+    let file = [&noise(100_000), FILE].concat();
     let ciphers = Cipher::ALL.iter().filter(|cipher| **cipher != Cipher::TripleDesCbc);
     for (index, (&cipher, &key_transport)) in ciphers.zip(KeyTransport::ALL.iter().cycle()).enumerate() {
         let scheme = [SignatureScheme::Pkcs1, SignatureScheme::Pss][index % 2];

@@ -56,7 +56,8 @@ fn it_opens_our_messages_and_its_receipts_are_accepted() {
         modern,
         Sealing { is_base64: true, content_type: "application/edi-x12", ..sealing(true, true, None) },
     ]);
-    let (folder, file) = (Folder::new(), [&noise(100_000), FILE].concat());
+    let folder = Folder::new();
+    let file = [&noise(100_000), FILE].concat();
     let mut mics = Vec::new();
     for (number, sealing) in cases.iter().enumerate() {
         let (message, mic) = seal(sealing, &file);

@@ -44,7 +44,8 @@ fn a_changed_or_foreign_receipt_is_refused() {
 
 #[test]
 fn the_outcome_follows_from_disposition_mic_and_signature() {
-    let (mic, other) = (sha256_mic(FILE).to_string(), sha256_mic(b"other").to_string());
+    let mic = sha256_mic(FILE).to_string();
+    let other = sha256_mic(b"other").to_string();
     let cases: [(&str, &str, bool, bool, &str); 15] = [
         ("a/b; processed", &mic, true, true, "Delivered { warning: None"),
         ("a/b; processed/Warning: duplicate-document", &mic, true, true, "Delivered { warning: Some"),
@@ -83,7 +84,8 @@ fn outcome_of(fields: &str) -> Result<Outcome, Cause> {
 
 #[test]
 fn comments_do_not_change_the_meaning_of_a_field() {
-    let (id, mic) = ("<Order-1@alice>", sha256_mic(FILE).to_string());
+    let id = "<Order-1@alice>";
+    let mic = sha256_mic(FILE).to_string();
     let warning = |text: &str| Some(Outcome::Delivered { warning: Some(text.into()) });
     let refused = |text: &str| Some(Outcome::Refused(text.into()));
     for (id, disposition, mic, expected) in [
@@ -148,7 +150,8 @@ fn a_receipt_that_contradicts_itself_proves_nothing() {
 
 #[test]
 fn a_message_that_requires_an_impossible_receipt_is_refused() {
-    let (format, digests) = (Some("unsupported format"), Some("unsupported MIC-algorithms"));
+    let format = Some("unsupported format");
+    let digests = Some("unsupported MIC-algorithms");
     let message = seal(&sealing(true, true, None), FILE).0;
     for (protocol, micalg, failure) in [
         ("required, pkcs7-signature", "required, md5", digests),

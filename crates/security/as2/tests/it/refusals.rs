@@ -20,7 +20,8 @@ fn a_message_without_a_required_layer_yields_no_byte() {
     for (is_signed, is_encrypted, answer, cause) in cases {
         for compression in [None, Some(Compression::AfterSigning)] {
             let (message, _) = seal(&sealing(is_signed, is_encrypted, compression), FILE);
-            let (mut opener, mut file) = (Opener::new(&message.headers, keys(), Policy::default()), Vec::new());
+            let mut opener = Opener::new(&message.headers, keys(), Policy::default());
+            let mut file = Vec::new();
             assert_eq!(opener.push(&message.body, &mut file), message.body.len());
             assert_eq!(opener.finish(&mut file), Err(Failure { answer, cause: cause.clone() }));
             assert!(file.is_empty());

@@ -50,7 +50,8 @@ pub(crate) fn sealing(is_signed: bool, is_encrypted: bool, compression: Option<C
 
 /// All ten arrangements of the layers.
 pub(crate) fn combinations() -> Vec<Sealing<'static>> {
-    let (before, after) = (Some(Compression::BeforeSigning), Some(Compression::AfterSigning));
+    let before = Some(Compression::BeforeSigning);
+    let after = Some(Compression::AfterSigning);
     let inner = [(false, None), (false, before), (true, None), (true, before), (true, after)];
     let both =
         |(is_signed, compression)| [false, true].map(|is_encrypted| sealing(is_signed, is_encrypted, compression));
@@ -63,7 +64,8 @@ pub(crate) fn with_cipher(mut sealing: Sealing<'_>, cipher: Cipher) -> Sealing<'
 }
 
 pub(crate) fn seal(sealing: &Sealing<'_>, file: &[u8]) -> (Document, Mic) {
-    let (mut sealer, mut body) = (Sealer::new(sealing).unwrap(), Vec::new());
+    let mut sealer = Sealer::new(sealing).unwrap();
+    let mut body = Vec::new();
     file.chunks(50_001).for_each(|piece| sealer.push(piece, &mut body).unwrap());
     let sealed = sealer.finish(&mut body).unwrap();
     (Document { headers: sealed.headers, body }, sealed.mic)
@@ -80,7 +82,8 @@ pub(crate) fn lenient() -> Policy {
 pub(crate) type Opened = Result<(Vec<u8>, Verdict), Failure>;
 
 pub(crate) fn open_with(message: &Document, keys: Keys, policy: Policy, piece_bytes: usize) -> Opened {
-    let (mut opener, mut file) = (Opener::new(&message.headers, keys, policy), Vec::new());
+    let mut opener = Opener::new(&message.headers, keys, policy);
+    let mut file = Vec::new();
     for mut piece in message.body.chunks(piece_bytes) {
         while !piece.is_empty() {
             let mut batch = Vec::new();

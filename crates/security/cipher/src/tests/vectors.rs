@@ -28,13 +28,15 @@ fn all_published_vectors_give_their_result() {
         let columns: Vec<_> = row.split(' ').collect();
         let [number, result, key, context, length, sha512] = columns[..6] else { panic!("{row}") };
         let stored = [prefix(1).to_vec(), columns[6..].iter().flat_map(|part| bytes(part)).collect()].concat();
-        let (key, context) = (DataKey::from_bytes(1, &bytes(key)), bytes(context));
+        let key = DataKey::from_bytes(1, &bytes(key));
+        let context = bytes(context);
         if result == "bad-key" {
             assert!(matches!(key, Err(CipherError::KeyLength(_))), "vector {number}");
             continue;
         }
         let key = key.unwrap();
-        let (whole, decryptor) = (decrypt(&key, &context, &stored), Decryptor::new(&key, &context, &stored));
+        let whole = decrypt(&key, &context, &stored);
+        let decryptor = Decryptor::new(&key, &context, &stored);
         assert_eq!((whole.is_ok(), decryptor.is_err()), (result == "valid", result == "bad-header"), "vector {number}");
         let Ok(decryptor) = decryptor else { continue };
         let streamed = valid_beginning(&decryptor, &stored);

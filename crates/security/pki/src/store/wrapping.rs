@@ -69,7 +69,8 @@ impl Store {
             let path = self.folder.join(folder);
             let read = |source| StoreError::Read { path: path.clone(), source };
             for entry in fs::read_dir(&path).map_err(read)?.collect::<Result<Vec<_>, _>>().map_err(read)? {
-                let (name, path) = (entry.file_name().to_string_lossy().into_owned(), entry.path());
+                let name = entry.file_name().to_string_lossy().into_owned();
+                let path = entry.path();
                 if name.starts_with('.') && name.ends_with(".new") {
                     erasing(&path, || remove_if_present(&path))?;
                 } else if !name.starts_with('.') && (name.ends_with(".key") || name.ends_with(".key.next")) {

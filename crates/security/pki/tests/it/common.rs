@@ -66,7 +66,8 @@ pub(crate) fn handshake(client: ClientConfig, server: ServerConfig, name: &str) 
     let name = ServerName::try_from(name.to_owned()).unwrap();
     let mut client = ClientConnection::new(Arc::new(client), name).unwrap();
     let mut server = ServerConnection::new(Arc::new(server)).unwrap();
-    let (mut client_error, mut server_error) = (None, None);
+    let mut client_error = None;
+    let mut server_error = None;
     for _ in 0..10 {
         let mut wire = Vec::new();
         while client.wants_write() {

@@ -48,7 +48,8 @@ fn a_key_that_belongs_to_another_certificate_is_refused() {
 
 #[test]
 fn a_certificate_from_an_untrusted_authority_is_refused() {
-    let (ours, foreign) = (authority("ours"), authority("foreign"));
+    let ours = authority("ours");
+    let foreign = authority("foreign");
     let refused = Credentials::new(parts(local(&foreign, 1), &[&ours])).unwrap_err();
     assert!(matches!(refused, CredentialsError::Untrusted { .. }), "{refused}");
     let refused = Credentials::new(parts(local(&foreign, 1), &[])).unwrap_err();
@@ -78,7 +79,8 @@ fn a_revoked_certificate_is_refused() {
 
 #[test]
 fn an_authority_requires_a_matching_key_and_certificate() {
-    let (first, second) = (authority("first"), authority("second"));
+    let first = authority("first");
+    let second = authority("second");
     let again = Authority::from_parts(first.certificate().clone(), first.key().clone()).unwrap();
     assert_eq!(again.fingerprint(), first.fingerprint());
     assert!(matches!(

@@ -19,7 +19,8 @@ fn server_refuses(result: Result<Ends, Refusals>) -> Error {
 
 #[test]
 fn nodes_that_trust_each_other_use_tls_1_3_and_identify_each_other() {
-    let (first_ca, second_ca) = (authority("first"), authority("second"));
+    let first_ca = authority("first");
+    let second_ca = authority("second");
     let first = handle(local(&first_ca, 1), &[&first_ca, &second_ca]);
     let second = handle(local(&second_ca, 2), &[&first_ca, &second_ca]);
     let (client, server) = mesh_pair(&first, &second).unwrap();
@@ -32,7 +33,8 @@ fn nodes_that_trust_each_other_use_tls_1_3_and_identify_each_other() {
 
 #[test]
 fn both_sides_refuse_a_foreign_authority() {
-    let (ours, foreign) = (authority("ours"), authority("foreign"));
+    let ours = authority("ours");
+    let foreign = authority("foreign");
     let member = handle(local(&ours, 1), &[&ours]);
     let stranger = handle(local(&foreign, 2), &[&ours, &foreign]);
     let refused = server_refuses(mesh_pair(&stranger, &member));
@@ -66,7 +68,8 @@ fn clients_without_a_certificate_or_with_older_tls_are_refused() {
 #[test]
 fn a_revocation_applies_to_the_next_handshake_and_to_connected_peers() {
     let ca = authority("ca");
-    let (first, second) = (handle(local(&ca, 1), &[&ca]), handle(local(&ca, 2), &[&ca]));
+    let first = handle(local(&ca, 1), &[&ca]);
+    let second = handle(local(&ca, 2), &[&ca]);
     let (_, server) = mesh_pair(&first, &second).unwrap();
     let mut next = second.current().parts().clone();
     next.revoked = RevokedSerials::from_iter([first.current().info().serial.clone()]);
@@ -83,8 +86,10 @@ fn a_revocation_applies_to_the_next_handshake_and_to_connected_peers() {
 #[test]
 fn an_existing_configuration_uses_newly_published_credentials() {
     let ca = authority("ca");
-    let (first, second) = (handle(local(&ca, 1), &[&ca]), handle(local(&ca, 2), &[&ca]));
-    let (client_config, server_config) = (mesh_client_config(&first).unwrap(), mesh_server_config(&second).unwrap());
+    let first = handle(local(&ca, 1), &[&ca]);
+    let second = handle(local(&ca, 2), &[&ca]);
+    let client_config = mesh_client_config(&first).unwrap();
+    let server_config = mesh_server_config(&second).unwrap();
     let shown = || {
         let (client, server) = handshake(client_config.clone(), server_config.clone(), "x").unwrap();
         (client.peer_certificates().unwrap()[0].clone(), server.peer_certificates().unwrap()[0].clone())
@@ -115,7 +120,8 @@ fn https_between_members_checks_the_host_name() {
 
 #[test]
 fn a_pinned_client_trusts_only_the_pinned_authority() {
-    let (ca, other) = (authority("ca"), authority("other"));
+    let ca = authority("ca");
+    let other = authority("other");
     let member = handle(local(&ca, 1), &[&ca, &other]);
     let server = || https_server_config(&member).unwrap();
     assert!(handshake(pinned_client_config(ca.fingerprint()).unwrap(), server(), "10.1.2.3").is_ok());
@@ -138,7 +144,8 @@ fn a_pinned_client_trusts_only_the_pinned_authority() {
 
 #[test]
 fn a_pinned_certificate_is_trusted_regardless_of_its_issuer() {
-    let (ca, public) = (authority("ca"), authority("public"));
+    let ca = authority("ca");
+    let public = authority("public");
     let port = CredentialsHandle::new(Credentials::for_https(parts(local(&public, 1), &[&ca])).unwrap());
     let server = || https_server_config(&port).unwrap();
     let pin = Fingerprint::of(&port.current().parts().local.chain[0]);
@@ -151,7 +158,8 @@ fn a_pinned_certificate_is_trusted_regardless_of_its_issuer() {
 fn the_command_line_trusts_its_own_node_by_its_public_key() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let (ca, public) = (authority("ca"), authority("public"));
+    let ca = authority("ca");
+    let public = authority("public");
     // A client that calls `ft1.example.org` recognises neither the certificate's issuer nor its names.
     let port = CredentialsHandle::new(Credentials::for_https(parts(local(&public, 1), &[&ca])).unwrap());
     let client = own_node_client_config(&store, &trust(&[&ca])).unwrap();

@@ -54,7 +54,8 @@ fn host_name_matching_follows_the_rules_of_tls_clients() {
 
 #[test]
 fn a_port_presents_only_a_chain_that_clients_can_verify() {
-    let (ours, public) = (authority("ours"), authority("public"));
+    let ours = authority("ours");
+    let public = authority("public");
     let good = local(&public, 1);
     assert!(Credentials::for_https(parts(good.clone(), &[&ours])).is_ok(), "whom clients trust is theirs to decide");
     let alone = LocalCertificate { chain: good.chain[..1].to_vec(), ..good.clone() };

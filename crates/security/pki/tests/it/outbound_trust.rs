@@ -23,9 +23,11 @@ fn is_unknown(refusal: &Option<Error>) -> bool {
 
 #[test]
 fn a_cluster_ca_is_trusted_from_its_import_until_its_removal() {
-    let (ours, company) = (authority("ours"), authority("company"));
+    let ours = authority("ours");
+    let company = authority("company");
     let member = handle(local(&ours, 1), &[&ours]);
-    let (trust, none) = (ReceiverTrust::new(member.clone()), ReceiverAuthorities::default());
+    let trust = ReceiverTrust::new(member.clone());
+    let none = ReceiverAuthorities::default();
     let receiver = receiver(&company);
     let refusal = call(&trust, &none, &receiver, "localhost");
     assert!(is_unknown(&refusal), "{refusal:?}");
@@ -39,7 +41,8 @@ fn a_cluster_ca_is_trusted_from_its_import_until_its_removal() {
 
 #[test]
 fn a_step_can_trust_a_custom_ca_or_the_receiver_certificate() {
-    let (ours, company) = (authority("ours"), authority("company"));
+    let ours = authority("ours");
+    let company = authority("company");
     let trust = ReceiverTrust::new(handle(local(&ours, 1), &[&ours]));
     let certificate = local(&company, 1);
     let receiver = handle(certificate.clone(), &[&company]);

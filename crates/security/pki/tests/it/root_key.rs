@@ -26,7 +26,8 @@ fn the_golden_samples_of_both_versions_open() {
     write_private(&folder.path().join("local-key"), include_bytes!("../golden/local-key-v1")).unwrap();
     write_private(&folder.path().join("taeh"), include_bytes!("../golden/taeh-v2")).unwrap();
     write_private(&folder.path().join("taeh.previous"), include_bytes!("../golden/taeh-v1")).unwrap();
-    let (store, root) = (Store::existing(folder.path()), RootKey::parse(&[1; 32]).unwrap());
+    let store = Store::existing(folder.path());
+    let root = RootKey::parse(&[1; 32]).unwrap();
     let wrapped = store.load_wrapped_keys().unwrap();
     let names: Vec<_> = wrapped.iter().map(|wrapped| wrapped.root_key_name()).collect();
     assert_eq!(names, [format!("the root key {}", root.fingerprint()), "version 7 of a key in Vault".to_owned()]);
@@ -39,8 +40,10 @@ fn the_golden_samples_of_both_versions_open() {
 #[test]
 fn wrapping_leaves_no_clear_secret_or_private_key() {
     let folder = tempfile::tempdir().unwrap();
-    let (store, path) = (Store::open(folder.path()).unwrap(), |name: &str| folder.path().join(name));
-    let (common_name, lifetime) = ("ca".to_owned(), Duration::from_secs(3600));
+    let store = Store::open(folder.path()).unwrap();
+    let path = |name: &str| folder.path().join(name);
+    let common_name = "ca".to_owned();
+    let lifetime = Duration::from_secs(3600);
     store.create_authority(&AuthorityParameters { common_name, lifetime, algorithm: KeyAlgorithm::default() }).unwrap();
     fs::copy(path("ca.key"), path("local/x.key.next")).unwrap();
     let secrets = [(); 4].map(|()| ClusterSecret::generate().unwrap());
@@ -76,7 +79,8 @@ fn wrapping_leaves_no_clear_secret_or_private_key() {
 #[test]
 fn a_wrapped_secret_opens_only_with_its_local_key() {
     let folder = tempfile::tempdir().unwrap();
-    let (store, secret) = (Store::open(folder.path()).unwrap(), ClusterSecret::generate().unwrap());
+    let store = Store::open(folder.path()).unwrap();
+    let secret = ClusterSecret::generate().unwrap();
     let [own, other] = [(); 2].map(|()| LocalKeys::generate().unwrap());
     store.clone().with_local_keys(own.clone()).save_secrets(&secret, None).unwrap();
     assert!(matches!(store.find_secrets(), Err(StoreError::Secret(SecretFileError::Wrapped { .. }))));

@@ -14,7 +14,8 @@ use crate::common::*;
 fn everything_is_read_back_after_a_restart() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("pki");
-    let (ca, other) = (authority("ca"), authority("other"));
+    let ca = authority("ca");
+    let other = authority("other");
     let secret = ClusterSecret::generate().unwrap();
     let certificate = local(&ca, 1);
     {
@@ -140,7 +141,8 @@ fn renewing_an_authority_keeps_the_old_one_trusted_and_deletes_its_key() {
 fn authorities_are_imported_atomically_and_removed_individually() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let (first, second) = (authority("first"), authority("second"));
+    let first = authority("first");
+    let second = authority("second");
     let leaf = local(&first, 1).chain_pem();
     let refused = store.import_authorities(format!("{}{leaf}", second.certificate_pem()).as_bytes()).unwrap_err();
     assert!(refused.to_string().contains("not a CA certificate"), "{refused}");
@@ -186,7 +188,8 @@ fn an_alias_is_overwritten_only_on_request_and_can_be_deleted() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     let ca = authority("ca");
-    let (first, second) = (local(&ca, 1), local(&ca, 1));
+    let first = local(&ca, 1);
+    let second = local(&ca, 1);
     store.add_local(&first, Replace::No, now_ms()).unwrap();
     assert!(matches!(store.add_local(&second, Replace::No, now_ms()), Err(StoreError::AliasTaken { .. })));
     assert_eq!(store.require_local(&alias()).unwrap().chain, first.chain);

@@ -128,8 +128,10 @@ fn altered_documents_get_the_verdict_of_xmlsec() {
 #[test]
 fn wrapped_documents_are_refused_although_their_signatures_are_valid() {
     let signer = Signer::new("rsa:2048");
-    let (signed, whole) = (signer.sign(&["_a"]), signer.sign(&["_r"]));
-    let (genuine, signature) = (element(&signed, "Assertion"), element(&signed, "ds:Signature"));
+    let signed = signer.sign(&["_a"]);
+    let whole = signer.sign(&["_r"]);
+    let genuine = element(&signed, "Assertion");
+    let signature = element(&signed, "ds:Signature");
     let bare = genuine.replace(signature, "");
     let forged = bare.replace("ann@", "eve@").replace("\"_a\"", "\"_f\"");
     let holding = |inner: &str| forged.replace("<Subject>", &format!("{inner}<Subject>"));

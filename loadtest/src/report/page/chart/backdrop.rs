@@ -49,8 +49,10 @@ impl Drawing<'_> {
     pub(super) fn phases(&self, svg: &mut String) {
         let Drawing { x, y, .. } = self;
         for phase in self.chart.backdrop.map_or(&[][..], |backdrop| &backdrop.phases) {
-            let (left, right) = (pixel(x.position(phase.from_s)), pixel(x.position(phase.until_s)));
-            let (top, height) = (pixel(y.end), pixel(y.start - y.end));
+            let left = pixel(x.position(phase.from_s));
+            let right = pixel(x.position(phase.until_s));
+            let top = pixel(y.end);
+            let height = pixel(y.start - y.end);
             let _ = writeln!(
                 svg,
                 "<rect class=\"phase\" x=\"{left}\" y=\"{top}\" width=\"{}\" height=\"{height}\"/>",
@@ -72,11 +74,13 @@ impl Drawing<'_> {
         let Some(Backdrop { marks, .. }) = self.chart.backdrop else { return };
         let Drawing { x, y, .. } = self;
         for (index, (mark, label)) in marks.iter().zip(&self.labels).enumerate() {
-            let (at, bottom) = (pixel(x.position(mark.at_s)), pixel(y.start));
+            let at = pixel(x.position(mark.at_s));
+            let bottom = pixel(y.start);
             let top = label.as_ref().map_or(y.end, |label| TOP + label.lane as f64 * LANE_HEIGHT + 8.0);
             let _ = write!(svg, "<g class=\"mark\"><title>{}: {}</title>", index + 1, text(&mark.text));
             if let Some(until) = mark.until_s.filter(|until| *until > mark.at_s) {
-                let (width, height) = (pixel(x.position(until) - at), pixel(y.start - y.end));
+                let width = pixel(x.position(until) - at);
+                let height = pixel(y.start - y.end);
                 let _ = write!(
                     svg,
                     "<rect class=\"span\" x=\"{at}\" y=\"{}\" width=\"{width}\" height=\"{height}\"/>",
@@ -93,7 +97,8 @@ impl Drawing<'_> {
 }
 
 fn mark_label(svg: &mut String, number: usize, label: &Label) {
-    let (badge, top) = (badge_width(number), TOP + label.lane as f64 * LANE_HEIGHT - 4.0);
+    let badge = badge_width(number);
+    let top = TOP + label.lane as f64 * LANE_HEIGHT - 4.0;
     let left = pixel(if label.is_text_left { label.right - badge } else { label.left });
     let _ = write!(
         svg,
@@ -146,7 +151,9 @@ pub(super) fn place(marks: &[(f64, Option<&str>)], right: f64, lanes: usize) -> 
         });
         let candidates = with_text.map(|(left, right, text)| (left, right, Some(text))).chain([(half, half, None)]);
         let label = candidates.into_iter().find_map(|(before, after, text)| {
-            let (left, end, is_text_left) = (at - before, at + after, before > after);
+            let left = at - before;
+            let end = at + after;
+            let is_text_left = before > after;
             let lane = ends.iter().position(|end| left >= end + DISTANCE)?;
             // A badge without text may sit at the very edge.
             let fits = text.is_none() || end <= right;

@@ -33,7 +33,8 @@ pub(super) struct Drawing<'a> {
 pub(super) fn drawing(chart: &Chart<'_>, frame: &Frame) -> String {
     let drawing = Drawing::of(chart, frame);
     let Drawing { x, y, .. } = &drawing;
-    let (id, height) = (format!("{}-{}", chart.id, frame.name), pixel(y.start + BOTTOM));
+    let id = format!("{}-{}", chart.id, frame.name);
+    let height = pixel(y.start + BOTTOM);
     let mut svg = format!(
         "<svg class=\"chart {name}\" viewBox=\"0 0 {width} {height}\" role=\"img\" \
          aria-labelledby=\"{id}-title {id}-description\" data-hover=\"{hover}\">\n<title id=\"{id}-title\">{title}: {note}\
@@ -97,7 +98,8 @@ impl<'a> Drawing<'a> {
     fn curves(&self, svg: &mut String) {
         let Drawing { x, y, lines, .. } = self;
         if let Some((upper, lower)) = self.chart.band {
-            let ((line, upper), (_, lower)) = (&lines[upper], &lines[lower]);
+            let (line, upper) = &lines[upper];
+            let (_, lower) = &lines[lower];
             let _ = writeln!(svg, "<path class=\"band {}\" d=\"{}\"/>", line.class, band(upper, lower, x, y));
         }
         for (of, points) in lines {

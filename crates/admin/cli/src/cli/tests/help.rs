@@ -48,8 +48,10 @@ fn the_first_page_has_few_commands_and_leads_to_the_others() {
 
 #[test]
 fn every_command_has_an_example_and_every_example_parses() {
-    let (definition, mut root) = (command(), command());
-    let (mut covered, mut problems) = (BTreeSet::new(), Vec::new());
+    let definition = command();
+    let mut root = command();
+    let mut covered = BTreeSet::new();
+    let mut problems = Vec::new();
     for example in examples::all() {
         let line = example.arguments.replace("\\\n", "");
         assert!(!line.is_empty() && !line.contains('\n'), "an example must have one command: {example:?}");
@@ -77,7 +79,8 @@ fn every_command_has_an_example_and_every_example_parses() {
 
 #[test]
 fn every_argument_has_a_description() {
-    let (root, mut lacking) = (command(), Vec::new());
+    let root = command();
+    let mut lacking = Vec::new();
     for (path, command) in commands_below(&root, "") {
         let bare = command.get_arguments().filter(|argument| !argument.is_hide_set() && argument.get_help().is_none());
         lacking.extend(bare.map(|argument| format!("{path}: {}", argument.get_id())));

@@ -166,7 +166,8 @@ fn distance(word: &str, spelling: &str) -> Option<usize> {
     if word.chars().next() != spelling.chars().next() || word.len() > spelling.len() + 2 {
         return None;
     }
-    let (mistakes, allowed) = (strsim::osa_distance(word, spelling), if word.len() < LONG_WORD_BYTES { 1 } else { 2 });
+    let mistakes = strsim::osa_distance(word, spelling);
+    let allowed = if word.len() < LONG_WORD_BYTES { 1 } else { 2 };
     if mistakes <= allowed && spelling.len() >= BEGINNING_MIN_BYTES {
         return Some(mistakes);
     }
@@ -218,7 +219,8 @@ fn continued<'a>(root: &'a Command, places: Vec<Place<'a>>, later: &[&str]) -> V
 /// Looks the first word up in the table of other products' words.
 fn in_other_words<'a>(root: &'a Command, path: &[&str], words: &[&str]) -> Vec<Place<'a>> {
     let Some((&word, later)) = words.split_first() else { return Vec::new() };
-    let (path, singular) = (path.join(" "), word.strip_suffix('s').unwrap_or(word));
+    let path = path.join(" ");
+    let singular = word.strip_suffix('s').unwrap_or(word);
     let mut rows = OTHER_WORDS.iter().filter(|(after, _, _)| *after == path);
     let row = rows.find(|(_, guesses, _)| guesses.split(' ').any(|guess| guess == word || guess == singular));
     let top = Place { path: Vec::new(), command: root };

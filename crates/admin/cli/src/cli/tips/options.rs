@@ -55,7 +55,8 @@ pub(super) fn for_word(command: &Command, word: &str) -> Option<String> {
 
 /// Whether clap's suggestion is more than a few shared letters, as `--user` has with `--search`.
 pub(super) fn is_close(wrong: &str, suggested: &str) -> bool {
-    let (wrong, suggested) = (wrong.trim_start_matches('-'), suggested.trim_start_matches('-'));
+    let wrong = wrong.trim_start_matches('-');
+    let suggested = suggested.trim_start_matches('-');
     suggested.contains(wrong) || wrong.contains(suggested) || distance(wrong, suggested).is_some()
 }
 

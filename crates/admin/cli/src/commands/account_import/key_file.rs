@@ -15,7 +15,8 @@ pub(super) fn is_one(text: &str) -> bool {
 }
 
 pub(super) fn partners(text: &str) -> (Vec<Record>, Vec<String>) {
-    let (mut records, mut problems): (Vec<Record>, Vec<String>) = (Vec::new(), Vec::new());
+    let mut records: Vec<Record> = Vec::new();
+    let mut problems: Vec<String> = Vec::new();
     let lines: Vec<&str> = text.lines().map(str::trim).collect();
     let mut first_comments = BTreeMap::new();
     for key in parse_authorized_keys(text) {
@@ -26,7 +27,8 @@ pub(super) fn partners(text: &str) -> (Vec<Record>, Vec<String>) {
                 continue;
             }
         };
-        let (place, line) = (format!("line {}", key.line), lines[key.line - 1].to_owned());
+        let place = format!("line {}", key.line);
+        let line = lines[key.line - 1].to_owned();
         // SSH clients generate comments such as `ann@desk`.
         let name = key.key.comment.split('@').next().unwrap_or_default().trim();
         if name.is_empty() {

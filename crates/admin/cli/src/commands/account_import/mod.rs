@@ -77,7 +77,8 @@ pub(super) async fn run(arguments: AccountImportArguments, format: Format) -> Re
         answer(format, &rows, |rows| report::with_limits(rows))?;
         return report::check_decided(&rows);
     }
-    let (mut new_rows, mut accounts) = (Vec::new(), Vec::new());
+    let mut new_rows = Vec::new();
+    let mut accounts = Vec::new();
     for ((row, record), mut account) in rows.iter_mut().zip(&records).zip(plan.accounts) {
         if row.is_new() {
             if !record.has_password() {
@@ -164,8 +165,10 @@ async fn create(
 /// Hashes the passwords that the file contains. Thousands of them take minutes. Doing it on the client avoids delaying the node's logins and exceeding a load balancer's
 /// timeout.
 async fn hash_passwords(accounts: &mut [AccountToImport]) -> Result<()> {
-    let (limits, progress) = (Limits::default(), Progress::on_terminal());
-    let (passwords, mut running) = (Passwords::new(limits)?, JoinSet::new());
+    let limits = Limits::default();
+    let progress = Progress::on_terminal();
+    let passwords = Passwords::new(limits)?;
+    let mut running = JoinSet::new();
     let given = accounts.iter_mut().enumerate();
     let mut waiting: Vec<_> = given.filter_map(|(index, one)| Some((index, one.settings.password.take()?))).collect();
     loop {

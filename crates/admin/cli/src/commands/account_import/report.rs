@@ -74,8 +74,11 @@ impl Imported {
 
     /// Replaces the plan with the result.
     pub(super) fn update(&mut self, account: ImportedAccount) {
-        (self.result, self.state, self.ssh_keys) = (in_words(account.result), account.state, account.ssh_keys);
-        (self.groups, self.in_force) = (account.groups, account.in_force);
+        self.result = in_words(account.result);
+        self.state = account.state;
+        self.ssh_keys = account.ssh_keys;
+        self.groups = account.groups;
+        self.in_force = account.in_force;
         for remark in account.remarks {
             if !self.remarks.contains(&remark) {
                 self.remarks.push(remark);

@@ -22,7 +22,8 @@ pub(super) fn rows(text: &str) -> (Vec<Record>, Vec<String>) {
     let Some((first, rows)) = rows.split_first() else { return Default::default() };
     let header: Vec<String> =
         first.cells.iter().map(|name| name.trim().to_lowercase().replace([' ', '-'], "_")).collect();
-    let (mut records, mut problems) = (Vec::new(), header_problems(&header, first.line));
+    let mut records = Vec::new();
+    let mut problems = header_problems(&header, first.line);
     if !problems.is_empty() {
         return (records, problems);
     }
@@ -62,7 +63,8 @@ fn header_problems(header: &[String], line: u64) -> Vec<String> {
 /// Rejects a row whose cells may have shifted to other columns.
 fn check_shape(header: &[String], row: &Row<'_>) -> Result<()> {
     const ADVICE: &str = "put a value that contains the separator in double quotes";
-    let (cells, columns) = (&row.cells, header.len());
+    let cells = &row.cells;
+    let columns = header.len();
     if cells.iter().zip(header).all(|(cell, name)| cell.trim().eq_ignore_ascii_case(name)) {
         bail!("the row repeats the column names: remove it");
     }
@@ -110,7 +112,8 @@ fn record(place: String, header: &[String], row: &Row<'_>) -> Result<Record, Vec
         |wanted: &str| header.iter().zip(&row.cells).find(|(name, _)| *name == wanted).map(|(_, cell)| cell.as_str());
     let value = |column: &str| cell(column).map(str::trim).filter(|value| !value.is_empty());
     let text = |column: &str| value(column).map(str::to_owned);
-    let (mut problems, mut remarks) = (Vec::new(), Vec::new());
+    let mut problems = Vec::new();
+    let mut remarks = Vec::new();
     let password = match cell("password").filter(|cell| !cell.trim().is_empty() && cell.trim() != *cell) {
         Some(cell) if row.is_quoted(cell) => Some(cell.to_owned()),
         Some(cell) => {

@@ -48,11 +48,13 @@ impl Log {
     }
 
     fn set(&mut self, who: &str, name: &str, value: u64) {
-        let (name, value, changed_by) = (name.to_owned(), Some(value.to_string()), who.to_owned());
+        let name = name.to_owned();
+        let value = Some(value.to_string());
+        let changed_by = who.to_owned();
         let set =
             Command::set_parameter(ParameterChange { name, node: None, value, expected_version: None }, changed_by, 1);
-        let (origin, credential) =
-            (Origin { who: who.to_owned(), remote: "192.0.2.7".to_owned() }, "password".to_owned());
+        let origin = Origin { who: who.to_owned(), remote: "192.0.2.7".to_owned() };
+        let credential = "password".to_owned();
         self.apply(&Command::Attributed { origin, credential, command: EncodedCommand::new(&set), now_ms: 1 });
     }
 
@@ -191,7 +193,8 @@ fn recomputed_hashes_and_a_foreign_key_are_detected() {
 #[test]
 fn a_continued_export_verifies_alone_and_with_its_predecessor_across_a_new_key() {
     let mut log = Log::of(5);
-    let (earlier, earlier_key) = (log.export(), log.noted());
+    let earlier = log.export();
+    let earlier_key = log.noted();
     log.change(AuditChange::ReplaceKey(new_audit_key(&log.secrets, 1).unwrap()));
     (0..3).for_each(|value| log.set("ada", "Files.replicas", value));
     log.sign();
@@ -255,7 +258,8 @@ fn an_unsigned_link_excuses_no_gap() {
 #[test]
 fn a_continuation_cannot_lose_the_rows_before_its_first_link() {
     let log = with_partner_rows();
-    let (rows, expected) = (log.export(), AuditExpectations { after: Some(1), ..log.noted() });
+    let rows = log.export();
+    let expected = AuditExpectations { after: Some(1), ..log.noted() };
     passes(verified(&rows[1..], &expected));
     fails(verified(&rows[3..], &expected), "missing before row 4, and no signed row");
 }

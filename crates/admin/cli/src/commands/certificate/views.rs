@@ -67,7 +67,9 @@ pub(super) fn requests(rows: &[RequestView]) -> String {
         return "no pending requests".to_owned();
     }
     let one = |view: &RequestView| {
-        let (node, alias, names) = (or_dash(view.node), &view.alias, list(&view.names));
+        let node = or_dash(view.node);
+        let alias = &view.alias;
+        let names = list(&view.names);
         format!("node {node}, alias {alias}, names {names}\n{}", view.request_pem)
     };
     rows.iter().map(one).collect::<Vec<_>>().join("\n")

@@ -41,7 +41,9 @@ impl WhichExpectation {
     async fn show(&self, format: Format) -> Result<()> {
         let client = connect(&self.connection)?;
         let expectation = call(client.expectation(&self.owner(), self.name()).await)?;
-        let (account, group, name) = (self.owned.account.clone(), self.group.clone(), self.owned.name.clone());
+        let account = self.owned.account.clone();
+        let group = self.group.clone();
+        let name = self.owned.name.clone();
         let mut deadlines = deadlines(&client, DeadlinesQuery { account, group, name, ..Default::default() }).await?;
         // One of the account's groups may have an expectation with the same name.
         deadlines.retain(|row| row.group == self.group);
@@ -86,7 +88,8 @@ fn naming_option(mut error: ClientError) -> ClientError {
 }
 
 async fn deadlines(client: &Client, query: DeadlinesQuery) -> Result<Vec<DeadlineView>> {
-    let (mut rows, mut query) = (Vec::new(), DeadlinesQuery { limit: Some(PAGE_ROWS), ..query });
+    let mut rows = Vec::new();
+    let mut query = DeadlinesQuery { limit: Some(PAGE_ROWS), ..query };
     loop {
         let page = call(client.deadlines(&query).await)?;
         rows.extend(page.items);
@@ -98,7 +101,8 @@ async fn deadlines(client: &Client, query: DeadlinesQuery) -> Result<Vec<Deadlin
 }
 
 async fn expectations(client: &Client, query: ExpectationsQuery) -> Result<Vec<ExpectationView>> {
-    let (mut rows, mut query) = (Vec::new(), ExpectationsQuery { limit: Some(PAGE_ROWS), ..query });
+    let mut rows = Vec::new();
+    let mut query = ExpectationsQuery { limit: Some(PAGE_ROWS), ..query };
     loop {
         let page = call(client.expectations(&query).await)?;
         rows.extend(page.items);
@@ -134,7 +138,8 @@ async fn save(arguments: ExpectArguments, saving: Saving, format: Format) -> Res
         mail_on: arguments.mail_on,
         paused: arguments.paused,
     };
-    let (client, which) = (connect(&arguments.which.connection)?, &arguments.which);
+    let client = connect(&arguments.which.connection)?;
+    let which = &arguments.which;
     let mut parts = Vec::new();
     if saving == Saving::Set
         && let Some(former) = dropped::stored(client.expectation(&which.owner(), which.name()).await)?
@@ -188,7 +193,8 @@ fn owner(row: &ExpectationView) -> String {
 fn status(rows: &[DeadlineView]) -> String {
     let line = |row: &DeadlineView| {
         let files = format!("{} of {}", row.files.len(), row.needed);
-        let (due, problem) = (or_dash(row.due_at), or_dash(row.problem.as_ref()));
+        let due = or_dash(row.due_at);
+        let problem = or_dash(row.problem.as_ref());
         let last = or_dash(row.results.first().map(|result| &result.state));
         [row.account.clone(), row.name.clone(), row.state.clone(), due, files, last, problem]
     };

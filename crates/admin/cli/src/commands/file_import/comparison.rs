@@ -162,14 +162,16 @@ mod tests {
     fn compared(source: &[(&str, u64)], here: &[(&str, u64, bool)], rules: &Rules<'_>) -> [Vec<String>; 5] {
         let mut tree = SourceTree::default();
         for &(origin, time_ms) in source {
-            let (origin, time) = (origin.to_owned(), Some(time_ms));
+            let origin = origin.to_owned();
+            let time = Some(time_ms);
             tree.add(
                 SourceEntry { origin, path: String::new(), length: time_ms, modified_ms: time, changed_ms: time },
                 false,
             );
         }
         let stored = here.iter().map(|&(path, time_ms, is_imported)| {
-            let (path, modified_at) = (path.to_owned(), from_ms(time_ms));
+            let path = path.to_owned();
+            let modified_at = from_ms(time_ms);
             (path.clone(), FileView { path, size_bytes: time_ms, modified_at, is_imported, ..FileView::default() })
         });
         let Work { copy, remove, unchanged, removed_here, left, .. } = compare(&tree, &stored.collect(), rules);

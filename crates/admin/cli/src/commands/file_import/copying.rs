@@ -93,12 +93,15 @@ impl AccountImport {
 
 /// Splits entries into requests. `size` gives the bytes of an entry's paths and of its contents.
 pub(super) fn batches<T>(entries: impl IntoIterator<Item = T>, size: impl Fn(&T) -> (usize, u64)) -> Vec<Vec<T>> {
-    let (mut batches, mut path_bytes, mut content_bytes) = (Vec::<Vec<T>>::new(), 0, 0);
+    let mut batches = Vec::<Vec<T>>::new();
+    let mut path_bytes = 0;
+    let mut content_bytes = 0;
     for entry in entries {
         let is_full = path_bytes > BATCH_PATH_BYTES_MAX || content_bytes > BATCH_BYTES_MAX;
         if batches.last().is_none_or(|last| is_full || last.len() == IMPORT_CHANGES_MAX) {
             batches.push(Vec::new());
-            (path_bytes, content_bytes) = (0, 0);
+            path_bytes = 0;
+            content_bytes = 0;
         }
         let (paths, contents) = size(&entry);
         (path_bytes, content_bytes) = (path_bytes + paths, content_bytes + contents);
@@ -118,7 +121,8 @@ pub(super) struct Copier<'a> {
 
 impl<'a> Copier<'a> {
     pub(super) fn new(client: &'a Client, accounts: usize) -> Self {
-        let (accounts, shown_at) = (Cell::new((0, accounts)), Cell::new(Instant::now()));
+        let accounts = Cell::new((0, accounts));
+        let shown_at = Cell::new(Instant::now());
         Self { client, progress: Progress::with_lines(), accounts, account: RefCell::default(), shown_at }
     }
 
@@ -317,9 +321,11 @@ impl<'a> Copier<'a> {
         entry: &SourceEntry,
         file: &ImportedFile,
     ) -> Result<(FileSaved, Result<String>), Failure> {
-        let (root, entry) = (root.to_owned(), entry.clone());
+        let root = root.to_owned();
+        let entry = entry.clone();
         let read = tokio::task::spawn_blocking(move || {
-            let (opened, mut contents) = (source::open(&root, &entry)?, Vec::with_capacity(entry.length as usize));
+            let opened = source::open(&root, &entry)?;
+            let mut contents = Vec::with_capacity(entry.length as usize);
             (&opened).take(entry.length).read_to_end(&mut contents)?;
             source::check_unchanged(&opened.metadata()?, &entry)?;
             Ok::<_, std::io::Error>((sha256_of(contents.as_slice())?, ::bytes::Bytes::from(contents)))

@@ -83,7 +83,9 @@ pub(super) async fn run(arguments: ImportFilesArguments, format: Format) -> Resu
     if arguments.site.is_none() && !folder.contains('{') {
         std::fs::read_dir(&folder).with_context(|| format!("cannot read the folder {folder}"))?;
     }
-    let (accounts, groups, site) = (arguments.accounts.clone(), arguments.groups.clone(), arguments.site.clone());
+    let accounts = arguments.accounts.clone();
+    let groups = arguments.groups.clone();
+    let site = arguments.site.clone();
     let request = ImportRequest { accounts, groups, folder, site, lists: BTreeMap::new() };
     let mut results = Vec::new();
     let lists = import_all(&client, &arguments, &request, &mut results).await?.lists;

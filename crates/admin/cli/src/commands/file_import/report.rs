@@ -53,8 +53,11 @@ impl AccountImport {
 
     pub(super) fn note(&mut self, tree: &SourceTree, work: &Work) {
         (self.files, self.bytes) = (tree.files.len() as u64, tree.files.values().map(|entry| entry.length).sum());
-        (self.unchanged, self.excluded, self.passed_on) = (work.unchanged.len() as u64, tree.excluded, tree.passed_on);
-        (self.removed_here, self.left) = (work.removed_here.clone(), work.left.clone());
+        self.unchanged = work.unchanged.len() as u64;
+        self.excluded = tree.excluded;
+        self.passed_on = tree.passed_on;
+        self.removed_here = work.removed_here.clone();
+        self.left = work.left.clone();
     }
 
     pub(super) fn totals(&self) -> ImportTotals {

@@ -222,7 +222,8 @@ pub(super) fn check_unchanged(facts: &Metadata, entry: &SourceEntry) -> io::Resu
 }
 
 pub(super) async fn of_site(client: &Client, account: &str, selection: Selection) -> Result<SourceTree> {
-    let (mut tree, mut waiting) = (SourceTree { selection, ..SourceTree::default() }, vec![String::new()]);
+    let mut tree = SourceTree { selection, ..SourceTree::default() };
+    let mut waiting = vec![String::new()];
     while let Some(folder) = waiting.pop() {
         let query = SourceQuery { folder };
         let listing = match call(patiently(async || client.import_source(account, &query).await).await) {
@@ -309,7 +310,8 @@ mod tests {
             tree.is_unknown("link/statement") && tree.is_unknown(".ssh/known_hosts") && !tree.is_unknown("in/gone")
         );
 
-        let (root, entry) = (tree.root.as_deref().unwrap(), &tree.files["in/Müller.xml"]);
+        let root = tree.root.as_deref().unwrap();
+        let entry = &tree.files["in/Müller.xml"];
         assert!(open(root, entry).is_ok());
         std::fs::rename(at("in"), at("elsewhere")).unwrap();
         std::os::unix::fs::symlink(at("elsewhere"), at("in")).unwrap();

@@ -169,7 +169,8 @@ impl Outputs {
         if report.is_complete() {
             return Ok(());
         }
-        let (open, lost) = (report.needs_decision.len(), report.cannot_move.len());
+        let open = report.needs_decision.len();
+        let lost = report.cannot_move.len();
         Err(coded(INCOMPLETE, format!("the file is written, but is incomplete: {open} to decide, {lost} cannot move")))
     }
 }

@@ -48,8 +48,8 @@ fn base_of(text: &str) -> Result<String> {
 fn client(ca: Option<&Path>) -> Result<Client> {
     let tls = match ca {
         Some(file) => {
-            let (mut trust, bytes) =
-                (TrustStore::new(), crate::saved_text::read_bytes(file, CERTIFICATES_MAX_BYTES as u64)?);
+            let mut trust = TrustStore::new();
+            let bytes = crate::saved_text::read_bytes(file, CERTIFICATES_MAX_BYTES as u64)?;
             trust.add_file(&bytes).map_err(|error| coded(USAGE, format!("{}: {error}", file.display())))?;
             trusting_client_config(&trust)?
         }
@@ -77,9 +77,11 @@ impl OldServer<'_> {
     }
 
     async fn read_all(&self, saved: Option<&SavedAnswers>) -> Result<Answers> {
-        let (mut answers, progress) = (Answers::default(), Progress::on_terminal());
+        let mut answers = Answers::default();
+        let progress = Progress::on_terminal();
         for resource in Resource::ALL {
-            let (list, mut next) = (resource.path(), Some(0));
+            let list = resource.path();
+            let mut next = Some(0);
             while let Some(offset) = next {
                 progress.say(&format!("reading {list}: {offset}"));
                 let path = format!("{list}?limit={PAGE_ENTRIES}&offset={offset}");
@@ -109,7 +111,8 @@ impl OldServer<'_> {
 
 /// Takes the password from standard input.
 pub(super) async fn read(url: &str, user: &str, ca: Option<&Path>, save: Option<&Path>) -> Result<Answers> {
-    let (base, client) = (base_of(url)?, client(ca)?);
+    let base = base_of(url)?;
+    let client = client(ca)?;
     let password = Zeroizing::new(crate::standard_input::read_line("the old server's password")?);
     let saved = save.map(SavedAnswers::create).transpose()?;
     let server = OldServer { client, base, user, password };

@@ -154,7 +154,8 @@ impl IntegrationNoun {
 
     pub(crate) async fn pause(self, arguments: SitePauseArguments, format: Format) -> Result<()> {
         let SitePauseArguments { target, reason } = arguments;
-        let (client, name) = (self.client_for(&target).await?, &target.name);
+        let client = self.client_for(&target).await?;
+        let name = &target.name;
         let done = call(client.pause_site(name, &SitePauseRequest { reason }).await)?;
         answer(format, &done, |_| {
             format!("{name} is paused: its files wait until 'flotilla {} resume {name}'", self.word())
@@ -162,7 +163,8 @@ impl IntegrationNoun {
     }
 
     pub(crate) async fn resume(self, target: &IntegrationTarget, format: Format) -> Result<()> {
-        let (client, name) = (connect(&target.connection)?, &target.name);
+        let client = connect(&target.connection)?;
+        let name = &target.name;
         let former = self.find(&client, name).await?;
         let done = call(client.resume_site(name).await)?;
         let change = if former.is_paused() { "is resumed" } else { "was not paused" };
@@ -172,7 +174,8 @@ impl IntegrationNoun {
     }
 
     pub(crate) async fn remove(self, target: &IntegrationTarget, format: Format) -> Result<()> {
-        let (client, name) = (connect(&target.connection)?, &target.name);
+        let client = connect(&target.connection)?;
+        let name = &target.name;
         let done = if self == Self::Integration {
             client.delete_integration(name).await
         } else {

@@ -168,7 +168,8 @@ fn leaving(left: LeavingView) -> String {
 fn table_of(rows: &[ServerView]) -> Table {
     let line = |row: &ServerView| {
         let state = row.leaving.map(leaving).unwrap_or_default();
-        let (place, zone) = ((row.position + 1).to_string(), or_dash(row.zone.as_ref()));
+        let place = (row.position + 1).to_string();
+        let zone = or_dash(row.zone.as_ref());
         [place, row.node.to_string(), row.host.clone(), zone, row.admin_url.clone(), state]
     };
     Table::new(["place", "node", "host", "zone", "admin URL", ""], rows.iter().map(line)).without_empty_zones()

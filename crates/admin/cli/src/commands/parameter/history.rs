@@ -30,7 +30,8 @@ pub(super) async fn revert(
 ) -> Result<()> {
     let rows = call(client.parameter_history(node, name).await)?;
     let way = way_back(&rows, to).map_err(|reason| coded(CHECK_FAILED, format!("{name} {reason}")))?;
-    let (value, expected_version) = (way.value.as_deref(), Some(way.expected_version));
+    let value = way.value.as_deref();
+    let expected_version = Some(way.expected_version);
     set(client, Change { node, name, value, expected_version }, format).await
 }
 
@@ -65,7 +66,8 @@ mod tests {
     use super::*;
 
     fn row(version: u64, value: Option<&str>) -> ParameterVersionView {
-        let (value, changed_by) = (value.map(str::to_owned), "root".to_owned());
+        let value = value.map(str::to_owned);
+        let changed_by = "root".to_owned();
         ParameterVersionView { version, value, changed_by, changed_at: "2026-11-27T08:00:00Z".parse().unwrap() }
     }
 

@@ -11,7 +11,8 @@ const SHOWN_MAX: usize = 20;
 
 /// Shows the reasons of held events, and returns the events that have no other reason than `wanted`, each with its attempt.
 pub(super) async fn review(client: &Client, ids: Vec<u64>, wanted: Option<&str>) -> Result<Vec<(u64, u32)>> {
-    let (mut taken, mut left) = (Vec::new(), 0_usize);
+    let mut taken = Vec::new();
+    let mut left = 0_usize;
     for id in ids {
         let event = call(client.event(id).await)?;
         let Some(hold) = &event.hold else { continue };
@@ -40,7 +41,8 @@ pub(super) async fn review(client: &Client, ids: Vec<u64>, wanted: Option<&str>)
 
 /// Whether each finding in `reason` contains `text`. The names and ids of files do not count, because partners choose them.
 fn is_only_reason(text: &str, reason: &str, paths: &[&str], names_earlier_file: bool) -> bool {
-    let (text, mut reason) = (text.to_lowercase(), reason.to_lowercase());
+    let text = text.to_lowercase();
+    let mut reason = reason.to_lowercase();
     let names = paths.iter().copied().filter_map(|path| path.rsplit('/').next());
     for name in paths.iter().copied().chain(names) {
         // Only whole words, so that a file named `off` does not change `cut-off`.

@@ -5,7 +5,8 @@ use flotilla_api::{EventStatistics, RoomStatus};
 use crate::output::bytes;
 
 pub(super) fn text(statistics: &EventStatistics) -> String {
-    let (queue, room) = (&statistics.queue, &statistics.room);
+    let queue = &statistics.queue;
+    let room = &statistics.room;
     let numbers: [(&str, u64); 7] = [
         ("ready", queue.ready),
         ("waiting", queue.waiting),

@@ -85,7 +85,8 @@ async fn wait_while(
     phase: SiteHandOverPhase,
     patience: Duration,
 ) -> Result<ReserveStatus> {
-    let (deadline, progress) = (Instant::now() + patience, Progress::on_terminal());
+    let deadline = Instant::now() + patience;
+    let progress = Progress::on_terminal();
     while let Some(row) = status.hand_over.as_ref().filter(|row| row.phase == phase && Instant::now() < deadline) {
         progress.say(&awaited(&status, row));
         tokio::time::sleep(POLL).await;

@@ -166,7 +166,8 @@ impl PlannedItems {
         if lines.is_empty() {
             return Ok(());
         }
-        let (lines, remedy) = (lines.concat(), ManualChangeView::remedy(&changes));
+        let lines = lines.concat();
+        let remedy = ManualChangeView::remedy(&changes);
         Err(anyhow!("the file would undo what was done by hand{lines}; {remedy}"))
     }
 }

@@ -67,7 +67,8 @@ struct RoutesFile {
 /// Refuses a new line that is ambiguous.
 fn check_cron_line(route: &RouteChange, former: Option<&RouteChange>) -> Result<()> {
     let first_step = |route: &RouteChange| flotilla_routes::step_of(route.steps.first()?).ok();
-    let (new, former) = (first_step(route), former.and_then(first_step));
+    let new = first_step(route);
+    let former = former.and_then(first_step);
     Ok(flotilla_routes::check_new_cron_line(new.as_slice(), former.as_slice(), flotilla_clock::now_ms())?)
 }
 
@@ -146,7 +147,8 @@ impl RoutesFile {
 
     /// Finds common mistakes before anything is changed.
     async fn check(&self, client: &Client, present: &Self) -> Result<()> {
-        let (accounts, integrations) = (call(client.accounts().await)?, call(client.integrations().await)?);
+        let accounts = call(client.accounts().await)?;
+        let integrations = call(client.integrations().await)?;
         let has_account = |name: &str| accounts.iter().any(|row| row.name == name);
         let exists = |name: &str| integrations.iter().any(|row| row.name == name);
         for (name, request) in &self.integrations {

@@ -91,7 +91,8 @@ pub(super) async fn run(command: RouteCommand, format: Format) -> Result<()> {
         }
         RouteCommand::Import(arguments) => exchange::import(&arguments, format).await,
         RouteCommand::Remove(which) => {
-            let (client, kind) = (connect(&which.connection)?, which.full_kind());
+            let client = connect(&which.connection)?;
+            let kind = which.full_kind();
             let Some(account) = which.owned.account else { return shared::remove(&client, &kind, format).await };
             let done = call(client.delete_route(&account, Some(&kind)).await)?;
             answer(format, &done, |_| format!("{account} no longer has a route for {kind}"))
@@ -125,7 +126,8 @@ async fn show_all(client: &Client, account: &str, format: Format) -> Result<()> 
 async fn save(arguments: RouteArguments, saving: Saving, format: Format) -> Result<()> {
     let RouteArguments { which, partners, lane, priority, steps } = arguments;
     let change = RouteChange { steps: read_steps(&steps)?, lane, priority };
-    let (client, kind) = (connect(&which.connection)?, which.full_kind());
+    let client = connect(&which.connection)?;
+    let kind = which.full_kind();
     let Some(account) = which.owned.account else {
         return shared::set(&client, &kind, partners, change, saving, format).await;
     };

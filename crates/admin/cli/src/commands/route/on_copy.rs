@@ -71,7 +71,8 @@ pub(super) async fn run(arguments: TestArguments, format: Format) -> Result<()> 
 }
 
 fn read_sample(path: &Path) -> Result<String> {
-    let (bytes_max, mut contents) = (RouteTestRequest::SAMPLE_BYTES_MAX, Vec::new());
+    let bytes_max = RouteTestRequest::SAMPLE_BYTES_MAX;
+    let mut contents = Vec::new();
     std::fs::File::open(path)
         .and_then(|file| file.take(bytes_max as u64 + 1).read_to_end(&mut contents))
         .with_context(|| format!("cannot read {}", path.display()))?;

@@ -37,7 +37,8 @@ pub(super) fn keep(present: &IntegrationRequest, wanted: &mut IntegrationRequest
     let asked = settings_of(wanted);
     match (&present.service, &mut wanted.service) {
         (Some(Service::Site(old)), Some(Service::Site(new))) => {
-            let (old, mut merged) = (json!(old), json!(new));
+            let old = json!(old);
+            let mut merged = json!(new);
             if let Some(fields) = merged.as_object_mut() {
                 fields.retain(|name, _| !OF_SITES.contains(&name.as_str()));
                 fields.extend(OF_SITES.iter().filter_map(|name| Some(((*name).to_owned(), old.get(name)?.clone()))));
@@ -54,7 +55,8 @@ pub(super) fn keep(present: &IntegrationRequest, wanted: &mut IntegrationRequest
     let kept = changed_values(&settings_of(wanted), &asked);
     // A secret in the file belongs to the file's server or key, so it is not imported either.
     if !kept.is_empty() {
-        (wanted.password, wanted.passphrase) = (None, None);
+        wanted.password = None;
+        wanted.passphrase = None;
         wanted.secrets.clear();
     }
     Ok(kept)

@@ -137,7 +137,8 @@ pub(in crate::commands) async fn warn_of_hidden(
     };
     let own = conditions(first);
     let warning = |row: &SharedRouteView| {
-        let (kind, other) = (KindPattern::parse(kind).ok()?, KindPattern::parse(&row.kind).ok()?);
+        let kind = KindPattern::parse(kind).ok()?;
+        let other = KindPattern::parse(&row.kind).ok()?;
         let shared = conditions(row.steps.first().map(|step| step.as_change()));
         flotilla_routes::hiding_warning((&kind, own.as_slice()), &other, shared.as_slice())
     };

@@ -41,7 +41,8 @@ struct Options<'a> {
 impl Options<'_> {
     /// Adds the settings that the step does not have itself.
     fn complete(&self, kind: &str, step: &mut Map<String, Value>) {
-        let (options, command) = (self.arguments, &self.arguments.command);
+        let options = self.arguments;
+        let command = &self.arguments.command;
         let is_https = step.get("url").and_then(Value::as_str).is_some_and(is_https);
         let values = match kind {
             "checksum" => json!({"reads_file": options.checksum_reads_file}),
@@ -86,7 +87,9 @@ fn parse(step: &str, options: &Options<'_>) -> Result<StepChange> {
 
 /// A shell's rules would drop the backslash of `folder=in\new` or `names=*\.csv`, and the rest would be saved as another name.
 fn with_backslashes_kept(step: &str) -> String {
-    let (mut kept, mut quote, mut rest) = (String::new(), None, step.chars().peekable());
+    let mut kept = String::new();
+    let mut quote = None;
+    let mut rest = step.chars().peekable();
     while let Some(character) = rest.next() {
         kept.push(character);
         let precedes_name = rest.peek().is_some_and(|next| next.is_alphanumeric() || ".{".contains(*next));
@@ -107,7 +110,8 @@ fn with_backslashes_kept(step: &str) -> String {
 /// Parses `KIND=VALUE`, whose value needs no quoting.
 fn short_form(step: &str) -> Result<(&str, Map<String, Value>)> {
     let (kind, value) = step.split_once('=').unwrap_or((step, ""));
-    let (name, kinds) = (kind.split_whitespace().next().unwrap_or_default(), StepChange::kinds());
+    let name = kind.split_whitespace().next().unwrap_or_default();
+    let kinds = StepChange::kinds();
     ensure!(kinds.contains(&name), "there is no step {name:?}; the steps are: {}", kinds.join(", "));
     // A URL has no spaces, but a folder and a program may have some.
     let is_setting = |word: &str| kind == "webhook" || settings::pairs(kind, &[word.to_owned()]).is_ok();

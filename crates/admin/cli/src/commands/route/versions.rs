@@ -71,7 +71,9 @@ pub(in crate::commands) async fn run<T: NamesRoute>(command: VersionCommand<T>, 
             };
             let new = to.map_or(Ok(0), position)?;
             let old = rows.get(from.map_or(Ok(new + 1), position)?).context("no earlier version is kept")?;
-            let (from, to, lines) = (old.version, rows[new].version, old.difference(&rows[new]));
+            let from = old.version;
+            let to = rows[new].version;
+            let lines = old.difference(&rows[new]);
             let is_equal = lines.iter().all(|line| line.starts_with(' '));
             let verdict = if is_equal { ": no differences; webhook keys are not compared" } else { "" };
             let found =

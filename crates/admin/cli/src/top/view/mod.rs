@@ -36,7 +36,8 @@ const KEYS_LINES: u16 = 1;
 pub(super) fn draw(frame: &mut Frame<'_>, app: &App, now: Instant) {
     let area = frame.area();
     if area.width < COLUMNS_MIN || area.height < LINES_MIN {
-        let (width, height) = (area.width, area.height);
+        let width = area.width;
+        let height = area.height;
         let text = format!(
             "{width} columns and {height} lines are too few: {COLUMNS_MIN} and {LINES_MIN} are needed. q quits"
         );

@@ -31,7 +31,9 @@ pub(super) fn draw(frame: &mut Frame<'_>, area: Rect, app: &App, snapshot: &Clus
 }
 
 fn lines(app: &App, snapshot: &ClusterSnapshot) -> Vec<Line<'static>> {
-    let (queue, room, rates) = (&snapshot.cluster.queue, &snapshot.cluster.room, &app.rates);
+    let queue = &snapshot.cluster.queue;
+    let room = &snapshot.cluster.room;
+    let rates = &app.rates;
     let held = if queue.held > 0 { format!("{} held  ", queue.held) } else { String::new() };
     let decided =
         format!("{held}{} failed  {} outcome unknown  room {}", queue.dead, queue.outcome_unknown, room.level);
@@ -47,7 +49,9 @@ fn lines(app: &App, snapshot: &ClusterSnapshot) -> Vec<Line<'static>> {
         ),
         None => ("-".to_owned(), "-".to_owned()),
     };
-    let (published, completed, failed) = (rate(rates.published), rate(rates.completed), rate(rates.failed));
+    let published = rate(rates.published);
+    let completed = rate(rates.completed);
+    let failed = rate(rates.failed);
     vec![
         Line::raw(format!(
             "{} ready  {} waiting  {} blocked  {} in progress",

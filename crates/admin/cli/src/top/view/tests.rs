@@ -232,7 +232,8 @@ fn problems_are_shown_first() {
     app.press(KeyAction::Sort);
     let screen = screen(&app, 140, 30);
     assert!(line(&screen, "nodes, by health").contains("nodes"), "{screen}");
-    let (down, good) = (screen.find("ft3  ").unwrap(), screen.find("ft1  ").unwrap());
+    let down = screen.find("ft3  ").unwrap();
+    let good = screen.find("ft1  ").unwrap();
     assert!(down < good, "the sick node stands first:\n{screen}");
     line(&screen, "alerts: 4");
     line(&screen, "! The cluster has no majority.");

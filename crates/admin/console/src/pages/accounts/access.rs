@@ -41,7 +41,8 @@ pub(super) async fn change(Form { visitor, fields }: Form<Change>, name: actix_w
     if matches!(change.expires_at, Some(Some(_))) {
         keep_time_of_expiry(&mut change.expires_at, find(&visitor, &name).await?.expires_at);
     }
-    let (path, expected) = (of_name(&name, "", "account-saved"), Precondition(Some(fields.version)));
+    let path = of_name(&name, "", "account-saved");
+    let expected = Precondition(Some(fields.version));
     accounts::change(visitor.admin.clone(), visitor.administer_of()?, name, expected, Body(change)).await?;
     Ok(see_other(&path))
 }

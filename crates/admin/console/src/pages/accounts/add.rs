@@ -80,7 +80,8 @@ pub(super) async fn add(Form { visitor, fields }: Form<Addition>) -> Answer {
         is_keys_only: is_keys_only.then_some(true),
         ..AccountChange::default()
     };
-    let (admin, administer) = (visitor.admin.clone(), visitor.administer_of()?);
+    let admin = visitor.admin.clone();
+    let administer = visitor.administer_of()?;
     let made = accounts::change(admin, administer, web::Path::from(name.clone()), ONLY_NEW, Body(change)).await;
     let passwords: Vec<_> = drawn.map(|password| (name.clone(), password)).into_iter().collect();
     made.map_err(|error| filed(error, &passwords))?;

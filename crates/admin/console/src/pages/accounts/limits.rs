@@ -107,10 +107,8 @@ pub(super) async fn change(Form { visitor, fields }: Form<LimitsChange>, name: w
     };
     checks.end()?;
     let done = if change.password.is_some() { format!("account-saved:{name}") } else { "account-saved".to_owned() };
-    let (path, expected) = (
-        of_name(&name, if fields.shown.is_empty() { "" } else { "/limits" }, &done),
-        Precondition(Some(fields.version)),
-    );
+    let path = of_name(&name, if fields.shown.is_empty() { "" } else { "/limits" }, &done);
+    let expected = Precondition(Some(fields.version));
     accounts::change(visitor.admin.clone(), visitor.administer_of()?, name, expected, Body(change)).await?;
     Ok(see_other(&path))
 }

@@ -134,7 +134,8 @@ const COLUMNS: [&str; 12] = [
 
 fn cells(PartnerRow { account: row, last_file, .. }: PartnerRow) -> [String; 12] {
     let limit = |limit: Option<u64>| limit.map_or_else(String::new, |limit| limit.to_string());
-    let (source, state) = (row.source_in_words(), row.login_state().to_string());
+    let source = row.source_in_words();
+    let state = row.login_state().to_string();
     [
         row.name,
         row.is_enabled.to_string(),

@@ -11,7 +11,8 @@ const DIGITS: usize = 6;
 
 /// Formats bytes as megabytes, such as `1500` or `0.25`.
 pub(in crate::pages) fn megabytes(bytes: u64) -> String {
-    let (whole, rest) = (bytes / MEGABYTE, bytes % MEGABYTE);
+    let whole = bytes / MEGABYTE;
+    let rest = bytes % MEGABYTE;
     if rest == 0 { whole.to_string() } else { format!("{whole}.{rest:06}").trim_end_matches('0').to_owned() }
 }
 

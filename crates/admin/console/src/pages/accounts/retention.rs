@@ -47,11 +47,13 @@ impl Rule {
         let [StepChange::Schedule(times), StepChange::Select(select), StepChange::Delete(_)] = steps[..] else {
             return None;
         };
-        let (folder, older_than) = (select.folder.clone(), select.older_than.clone());
+        let folder = select.folder.clone();
+        let older_than = select.older_than.clone();
         let plain = SelectStep { folder, older_than, recursive: select.recursive, ..SelectStep::default() };
         let age = select.older_than.as_ref().filter(|_| plain == *select)?.to_string();
         let folder = select.folder.as_deref().unwrap_or_default().trim_matches('/').to_owned();
-        let (has_subfolders, is_paused) = (select.recursive, times.paused);
+        let has_subfolders = select.recursive;
+        let is_paused = times.paused;
         Some(Self { name, folder, has_subfolders, age, is_paused, version: route.version })
     }
 
@@ -155,7 +157,8 @@ impl Choice {
 /// The first of `retention`, `retention-2` and so on that no schedule of the account has.
 fn free_name(routes: &[RouteView]) -> String {
     let is_taken = |name: &str| routes.iter().any(|route| route.kind.strip_prefix(KindPattern::SCHEDULE) == Some(name));
-    let (mut name, mut number) = ("retention".to_owned(), 1);
+    let mut name = "retention".to_owned();
+    let mut number = 1;
     while is_taken(&name) {
         number += 1;
         name = format!("retention-{number}");
@@ -176,7 +179,8 @@ fn schedule_of(rule: &Rule, former: Option<&RouteView>) -> Result<RouteChange, A
     let mut change = RouteChange { steps, ..RouteChange::default() };
     if let Some(former) = former {
         change.steps[0] = former.steps[0].as_change().clone();
-        (change.lane, change.priority) = (former.lane.clone(), former.priority);
+        change.lane = former.lane.clone();
+        change.priority = former.priority;
     }
     Ok(change)
 }
@@ -187,7 +191,9 @@ fn query_of(name: &str) -> web::Query<RouteQuery> {
 
 /// Shows the review first, and again if more files would be deleted than the visitor has confirmed.
 async fn save(Form { visitor, fields: choice }: Form<Choice>, account: web::Path<String>) -> Answer {
-    let (guard, account, mut checks) = (visitor.administer()?, account.into_inner(), Checks::default());
+    let guard = visitor.administer()?;
+    let account = account.into_inner();
+    let mut checks = Checks::default();
     let folder = checks.take(choice.read_folder()).unwrap_or_default();
     let age = checks.take(choice.read_age()).unwrap_or_default();
     checks.end()?;
@@ -198,7 +204,8 @@ async fn save(Form { visitor, fields: choice }: Form<Choice>, account: web::Path
         .as_ref()
         .map_or_else(|| (free_name(&all), 0, false), |old| (old.name.clone(), old.version, old.is_paused));
     let rule = Rule { name, folder, has_subfolders: choice.has_subfolders, age, is_paused, version };
-    let (change, path) = (schedule_of(&rule, former)?, || web::Path::from(account.clone()));
+    let change = schedule_of(&rule, former)?;
+    let path = || web::Path::from(account.clone());
     let request = DryRunRequest {
         schedule: Some(rule.name.clone()),
         steps: Some(change.steps.clone()),
@@ -237,7 +244,8 @@ struct WhichRule {
 
 async fn remove(Form { visitor, fields }: Form<WhichRule>, account: web::Path<String>) -> Answer {
     let next = format!("{PATH}/{account}/retention?done=retention-removed");
-    let (query, expected) = (query_of(&fields.name), IfMatch(Some(fields.version)));
+    let query = query_of(&fields.name);
+    let expected = IfMatch(Some(fields.version));
     routes::remove(visitor.admin.clone(), visitor.administer()?, account, query, expected).await?;
     Ok(see_other(&next))
 }

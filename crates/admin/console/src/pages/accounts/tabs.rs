@@ -111,7 +111,8 @@ struct Which {
 }
 
 async fn show_files(visitor: Visitor, name: Name, list: ListRequest, web::Query(which): web::Query<Which>) -> Answer {
-    let (account, name) = (find(&visitor, &name).await?, name.into_inner());
+    let account = find(&visitor, &name).await?;
+    let name = name.into_inner();
     let folder = which.folder.trim_matches('/').to_owned();
     if !folder.is_empty() {
         FilePath::parse(&folder).map_err(|error| ApiError::invalid("folder", error.to_string()))?;
@@ -163,7 +164,9 @@ struct ActivityTab {
 }
 
 async fn show_activity(visitor: Visitor, name: Name) -> Answer {
-    let (account, admin, name) = (find(&visitor, &name).await?, visitor.admin.clone(), name.into_inner());
+    let account = find(&visitor, &name).await?;
+    let admin = visitor.admin.clone();
+    let name = name.into_inner();
     let sessions = sessions::list(admin.clone(), visitor.read_of()?, Name::from(name.clone())).await?.into_inner();
     let uploads = uploads::list(admin.clone(), visitor.read_of()?, Name::from(name.clone())).await?.into_inner();
     let query = ActivityQuery {
@@ -216,7 +219,8 @@ impl ChangesTab {
 }
 
 async fn show_changes(visitor: Visitor, name: Name, list: ListRequest) -> Answer {
-    let (guard, account) = (visitor.read()?, find(&visitor, &name).await?);
+    let guard = visitor.read()?;
+    let account = find(&visitor, &name).await?;
     let name = AccountName::parse(&account.name).map_err(|error| ApiError::invalid("name", error.to_string()))?;
     let found = audit::of_partner(&visitor.admin, guard, name, list.part()).await?;
     Ok(page(&ChangesTab {

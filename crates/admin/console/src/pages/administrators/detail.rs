@@ -53,7 +53,8 @@ async fn change_groups(Form { visitor, fields }: Form<GroupChoice>, name: Name) 
     let mut groups = shown.document.groups;
     groups.retain(|group| *group != fields.group);
     groups.extend(fields.remove.is_none().then_some(fields.group));
-    let (role, groups) = (Some(AdministratorRole::Delegate), Some(groups));
+    let role = Some(AdministratorRole::Delegate);
+    let groups = Some(groups);
     let change = AdministratorChange { role, groups, ..AdministratorChange::default() };
     let path = of_name(&name, &format!("administrator-saved:{name}"));
     let expected = Precondition(Some(fields.version));
@@ -122,7 +123,9 @@ async fn act(
     path: web::Path<(String, AdministratorAction)>,
 ) -> Answer {
     let (name, deed) = path.into_inner();
-    let (admin, administer, of) = (visitor.admin.clone(), visitor.administer()?, Name::from(name.clone()));
+    let admin = visitor.admin.clone();
+    let administer = visitor.administer()?;
+    let of = Name::from(name.clone());
     let done = match deed {
         AdministratorAction::Disable => {
             administrators::disable(admin, administer, of).await?;

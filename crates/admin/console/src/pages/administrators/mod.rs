@@ -87,7 +87,8 @@ async fn add(Form { visitor, fields }: Form<Addition>) -> Answer {
         ..AdministratorChange::default()
     };
     let name = fields.name.trim().to_owned();
-    let (admin, anybody) = (visitor.admin.clone(), visitor.anybody()?);
+    let admin = visitor.admin.clone();
+    let anybody = visitor.anybody()?;
     visitor.administer()?;
     let made = administrators::change(admin, anybody, web::Path::from(name.clone()), ONLY_NEW, Body(change)).await;
     made.map_err(name_taken)?;

@@ -51,7 +51,8 @@ async fn list_of(visitor: &Visitor, kind: &'static str, list: &ListRequest, filt
     let path = if shows_partners { "/console/as2" } else { "/console/as2/identities" };
     let found =
         integration_search::search(&visitor.admin, visitor.read()?, Some(kind), &filter.text, list.part()).await?;
-    let (frame, pager) = (visitor.frame("AS2", Section::As2), list.pager(path, "", found.total));
+    let frame = visitor.frame("AS2", Section::As2);
+    let pager = list.pager(path, "", found.total);
     Ok(page(&As2Page { frame, shows_partners, filter, rows: found.items, pager }))
 }
 

@@ -92,7 +92,8 @@ pub(super) async fn save(Upload { visitor, mut fields, file }: Upload<Vec<(Strin
     let [name, version, urls, authorities_pem, passphrase, pasted, removed, _, _] =
         ["name", "version", "urls", "authorities_pem", "passphrase", "certificates", "removed", "file", "csrf"]
             .map(take);
-    let (name, version) = (name.trim(), version.parse::<u64>().unwrap_or(0));
+    let name = name.trim();
+    let version = version.parse::<u64>().unwrap_or(0);
     let stored = if version == 0 { Vec::new() } else { find(&visitor, name).await?.as2_certificates };
     let mut certificates: String =
         stored.into_iter().filter(|one| !removed.contains(&one.fingerprint)).map(|one| one.pem).collect();

@@ -56,7 +56,8 @@ struct Removal {
 }
 
 async fn distrust(Form { visitor, fields }: Form<Removal>) -> Answer {
-    let (admin, query) = (visitor.admin.clone(), web::Query(RemoveAuthorityQuery { force: false }));
+    let admin = visitor.admin.clone();
+    let query = web::Query(RemoveAuthorityQuery { force: false });
     authorities::remove(admin, visitor.administer()?, web::Path::from(fields.fingerprint), query).await?;
     Ok(see_other(&format!("{PATH}?done=authority-distrusted")))
 }

@@ -37,7 +37,8 @@ pub(super) async fn endings(visitor: &Visitor) -> Result<Vec<ExpiryRow>, ApiErro
 }
 
 fn place(days: i64) -> f64 {
-    let (mut from, fifth) = (0, 100.0 / MARKS.len() as f64);
+    let mut from = 0;
+    let fifth = 100.0 / MARKS.len() as f64;
     for (index, mark) in MARKS.into_iter().enumerate() {
         if days < mark {
             let share = (days - from).max(0) as f64 / (mark - from) as f64;

@@ -57,7 +57,8 @@ async fn make_token(Form { visitor, fields }: Form<Token>) -> Answer {
     let body = Body(JoinTokenRequest { lifetime_s });
     let key = IdempotencyKey::of_form(fields.key)?;
     let made = join_tokens::create(visitor.admin.clone(), visitor.administer()?, key, body).await?.into_inner();
-    let (token, url) = (made.token, made.url);
+    let token = made.token;
+    let url = made.url;
     Ok(page(&ShownOnce {
         frame: visitor.frame(format!("Add {host}: run this command there"), Section::Nodes),
         back: "/console/cluster",
@@ -92,7 +93,8 @@ async fn invite(Form { visitor, fields }: Form<Invitation>) -> Answer {
 /// Returns the host name, the option for the zone (empty without one), and the time limit for joining in seconds.
 fn read(host: &str, zone: &str, hours: &str) -> Result<(String, String, Option<u64>), Refusal> {
     let mut checks = Checks::default();
-    let (host, lifetime_s) = (checks.take(host_of(host)), checks.take(seconds("hours", hours, HOUR_S)));
+    let host = checks.take(host_of(host));
+    let lifetime_s = checks.take(seconds("hours", hours, HOUR_S));
     let zone = filled(zone).and_then(|zone| checks.take(member_zone::zone_name(&zone)));
     checks.end()?;
     Ok((host.unwrap_or_default(), zone.map(|zone| format!(" --zone {zone}")).unwrap_or_default(), lifetime_s))

@@ -87,7 +87,8 @@ async fn read(visitor: &Visitor, frame: &Frame, id: u64) -> Result<Live, ApiErro
     let order = primary::show(visitor.admin.clone(), visitor.read()?).await.into_inner();
     let can_lead = frame.may_operate && can_become_primary(&node, &order, &statuses);
     let status = statuses.into_iter().find(|status| status.node == node.node);
-    let (may_administer, csrf) = (frame.may_administer, frame.csrf.clone());
+    let may_administer = frame.may_administer;
+    let csrf = frame.csrf.clone();
     Ok(Live { node, name, status, leaving, can_lead, is_alone, may_administer, csrf })
 }
 
@@ -100,7 +101,8 @@ async fn draw(visitor: &Visitor, id: u64, period: Period) -> Result<Charts, ApiE
 }
 
 async fn show(visitor: Visitor, id: web::Path<u64>, which: web::Query<Which>) -> Answer {
-    let (frame, period) = (visitor.frame(format!("Node {id}"), Section::Nodes), Period::of_value(&which.period));
+    let frame = visitor.frame(format!("Node {id}"), Section::Nodes);
+    let period = Period::of_value(&which.period);
     let live = read(&visitor, &frame, *id).await?;
     Ok(page(&NodePage { frame, live, period, charts: draw(&visitor, *id, period).await? }))
 }
@@ -127,7 +129,9 @@ struct Nothing {}
 
 async fn act(Form { visitor, fields: Nothing {} }: Form<Nothing>, path: web::Path<(u64, NodeAction)>) -> Answer {
     let (id, deed) = path.into_inner();
-    let (admin, administer, node) = (visitor.admin.clone(), visitor.administer()?, web::Path::from(id));
+    let admin = visitor.admin.clone();
+    let administer = visitor.administer()?;
+    let node = web::Path::from(id);
     let own_page = format!("{PATH}/nodes/{id}");
     let (changed, page, done) = match deed {
         NodeAction::Leave => (servers::leave(admin, administer, node).await?, own_page, "server-leaves"),

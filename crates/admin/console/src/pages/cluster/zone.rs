@@ -32,7 +32,8 @@ struct ZoneFields {
 }
 
 async fn set(Form { visitor, fields }: Form<ZoneFields>) -> Answer {
-    let (node, zone) = (fields.node, filled(&fields.zone));
+    let node = fields.node;
+    let zone = filled(&fields.zone);
     if !fields.is_reviewed {
         let body = Body(ZoneChange { zone: zone.clone(), dry_run: true });
         let answer =

@@ -47,7 +47,8 @@ struct ExpectationsPage {
 }
 
 async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<OwnerFilter>) -> Answer {
-    let (filter, mut part) = (filter.into_inner(), list.part());
+    let filter = filter.into_inner();
+    let mut part = list.part();
     if part.sort.is_empty() {
         "owner".clone_into(&mut part.sort);
     }
@@ -58,7 +59,8 @@ async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<OwnerFilte
         (None, Some(group)) => format!("Expectations of the group {group}"),
         (None, None) => "Expectations".to_owned(),
     };
-    let (frame, pager) = (visitor.frame(title, Section::ExpectedFiles), list.pager(PATH, "owner", found.total));
+    let frame = visitor.frame(title, Section::ExpectedFiles);
+    let pager = list.pager(PATH, "owner", found.total);
     Ok(page(&ExpectationsPage { frame, filter, rows: found.items, pager }))
 }
 
@@ -75,7 +77,8 @@ struct OwnerChoicePage {
 /// A paged list with a search, because a cluster can have too many accounts for a menu.
 async fn choose_owner(visitor: Visitor, list: ListRequest, filter: web::Query<OwnerFilter>) -> Answer {
     visitor.read()?;
-    let (state, text) = (visitor.admin.view().state, filter.into_inner().text);
+    let state = visitor.admin.view().state;
+    let text = filter.into_inner().text;
     let wanted = text.trim().to_lowercase();
     let groups = state.partners.groups().iter().map(|(name, _)| ("group", name.as_str()));
     let accounts = state.partners.accounts().iter().map(|(name, _)| ("account", name.as_str()));

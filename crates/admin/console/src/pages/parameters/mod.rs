@@ -117,9 +117,12 @@ struct Change {
 
 async fn change(Form { visitor, fields }: Form<Change>, name: web::Path<String>) -> Answer {
     let value = if fields.reset.is_some() { None } else { Some(filled(&fields.value).unwrap_or_default()) };
-    let (done, path) = (if value.is_some() { "parameter-set" } else { "parameter-reset" }, name.clone());
-    let (admin, administer) = (visitor.admin.clone(), visitor.administer()?);
-    let (query, expected) = (web::Query(ParameterQuery::default()), Precondition(Some(fields.version)));
+    let done = if value.is_some() { "parameter-set" } else { "parameter-reset" };
+    let path = name.clone();
+    let admin = visitor.admin.clone();
+    let administer = visitor.administer()?;
+    let query = web::Query(ParameterQuery::default());
+    let expected = Precondition(Some(fields.version));
     let changed = parameters::change(admin, administer, name, query, expected, Body(ParameterChange { value })).await;
     if let Err(error) = changed {
         let parameter = find(&path)

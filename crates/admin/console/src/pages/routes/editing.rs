@@ -58,14 +58,16 @@ fn step_and_setting(error: &ApiError) -> Option<(usize, &str)> {
 
 impl Editing {
     pub(super) fn new(visitor: Visitor, draft: Draft) -> Result<Self, ApiError> {
-        let (state, guard) = (visitor.admin.view().state, visitor.read_of()?);
+        let state = visitor.admin.view().state;
+        let guard = visitor.read_of()?;
         // An invalid name is reported when the draft is checked.
         let find =
             |owner: Option<&str>, kind: &str, version| match route_drafts::find(&state, &guard, owner, kind, version) {
                 Err(error) if error.code == Code::InvalidValue => Ok(None),
                 found => found,
             };
-        let (from, kind) = (&draft.origin, draft.kind());
+        let from = &draft.origin;
+        let kind = draft.kind();
         let owner = Some(from.account.as_str()).filter(|name| !name.is_empty());
         let origin = if from.version == 0 { None } else { find(owner, from.kind.as_str(), Some(from.version))? };
         let in_use = find(draft.owner(), kind.as_str(), None)?;
@@ -170,7 +172,9 @@ impl Editing {
 
     /// Checks everything that saving checks, and returns all errors.
     pub(super) fn check(&self) -> Result<CheckedRoute, Vec<ApiError>> {
-        let (draft, state, mut errors) = (&self.draft, self.visitor.admin.view().state, Vec::new());
+        let draft = &self.draft;
+        let state = self.visitor.admin.view().state;
+        let mut errors = Vec::new();
         let guard = self.visitor.administer().map_err(|error| vec![error])?;
         if self.has_conflict() {
             let deed = if self.in_use.is_some() { "changed" } else { "removed" };

@@ -46,16 +46,19 @@ struct Which {
 
 async fn open(visitor: Visitor, which: web::Query<Which>) -> Answer {
     let Which { account, kind, name, template, restore, subject } = which.into_inner();
-    let (account, starter) = (account.trim(), Starter::named(&template));
+    let account = account.trim();
+    let starter = Starter::named(&template);
     let kind = filled(&kind).unwrap_or_else(|| EventKind::FILE_RECEIVED.to_owned());
     let mut draft = Draft::new(account, starter.map_or(kind.as_str(), |starter| starter.trigger));
     if let Some(name) = filled(&name).filter(|_| draft.has_names()) {
         draft.name = name;
     }
     let mut editing = Editing::new(visitor, draft)?;
-    let (kind, version_in_use) = (editing.draft.kind(), editing.version_in_use());
+    let kind = editing.draft.kind();
+    let version_in_use = editing.version_in_use();
     let is_new = !template.is_empty() && editing.draft.has_names();
-    let (state, guard) = (editing.visitor.admin.view().state, editing.visitor.read_of()?);
+    let state = editing.visitor.admin.view().state;
+    let guard = editing.visitor.read_of()?;
     if restore.is_some() || (editing.in_use.is_some() && !is_new) {
         let saved = route_drafts::find(&state, &guard, editing.draft.owner(), kind.as_str(), restore)?;
         let saved = saved.ok_or_else(|| ApiError::not_found("this version is no longer kept"))?;
@@ -82,7 +85,8 @@ async fn open(visitor: Visitor, which: web::Query<Which>) -> Answer {
 /// Names a new route `stem`, or `stem-2` if that name is taken.
 fn choose_free_name(editing: &mut Editing, stem: &str) -> Result<(), ApiError> {
     const TRIES_MAX: usize = 100;
-    let (state, guard) = (editing.visitor.admin.view().state, editing.visitor.read_of()?);
+    let state = editing.visitor.admin.view().state;
+    let guard = editing.visitor.read_of()?;
     for number in 1..=TRIES_MAX {
         editing.draft.name = if number == 1 { stem.to_owned() } else { format!("{stem}-{number}") };
         let kind = editing.draft.kind();
@@ -108,7 +112,8 @@ async fn act(visitor: Visitor, fields: Vec<(String, String)>, trial: Trial) -> A
     let mut editing = Editing::new(visitor, Draft::of_fields(&fields))?;
     // Use the last value; the first is only the default for the Enter key.
     let last = |name: &str| fields.iter().rev().find(|(field, _)| field == name).map(|(_, value)| value.as_str());
-    let (deed, confirmed) = (last("do").unwrap_or_default(), last("deletes"));
+    let deed = last("do").unwrap_or_default();
+    let confirmed = last("deletes");
     let mut shown = Shown { trial, ..Shown::default() };
     if let Some(version) = deed.strip_prefix("replace ").and_then(|version| version.parse::<u64>().ok()) {
         editing.draft.version = version;
@@ -179,7 +184,9 @@ pub(super) fn list_of(trigger: &str) -> &'static str {
 }
 
 async fn remove(Editing { visitor, draft, .. }: &Editing) -> Answer {
-    let (admin, guard, version) = (visitor.admin.clone(), visitor.administer()?, IfMatch(Some(draft.version)));
+    let admin = visitor.admin.clone();
+    let guard = visitor.administer()?;
+    let version = IfMatch(Some(draft.version));
     if draft.is_shared {
         shared_routes::remove(admin, guard, web::Path::from(draft.kind()), version).await?;
     } else {

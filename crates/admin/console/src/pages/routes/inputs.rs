@@ -239,7 +239,8 @@ impl StepInput {
 
     /// The attributes that tie a control to its help and its error. They contain no user input.
     fn attributes(&self, is_first: bool) -> String {
-        let (name, invalid) = (self.name(), if self.error.is_some() { " aria-invalid=\"true\"" } else { "" });
+        let name = self.name();
+        let invalid = if self.error.is_some() { " aria-invalid=\"true\"" } else { "" };
         let id = if is_first { format!(" id=\"field-{name}\"") } else { String::new() };
         let focus = if is_first && self.has_focus { " autofocus" } else { "" };
         format!("{id} aria-describedby=\"about-{name}\"{invalid}{focus}")

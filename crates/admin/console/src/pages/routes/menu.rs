@@ -25,7 +25,8 @@ pub(super) struct StepMenu {
 
 impl StepMenu {
     pub(super) fn at(draft: &Draft, place: usize) -> Self {
-        let (has_files, has_failed) = (draft.has_files_at(place), place >= draft.on_failure().start);
+        let has_files = draft.has_files_at(place);
+        let has_failed = place >= draft.on_failure().start;
         let has_values = draft.steps.iter().take(place).any(|step| step.kind == READ);
         let offered = |name: &'static str| {
             let kind = StepKind::named(name);

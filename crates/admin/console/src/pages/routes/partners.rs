@@ -26,7 +26,8 @@ pub(super) struct Picker {
 impl Picker {
     /// `all` holds each name with its label.
     fn new(field: &'static str, legend: &'static str, all: &[(String, String)], chosen: &BTreeSet<String>) -> Self {
-        let (is_long, is_typed) = (all.len() > LISTED_MAX, chosen.len() > LISTED_MAX);
+        let is_long = all.len() > LISTED_MAX;
+        let is_typed = chosen.len() > LISTED_MAX;
         let offered = all.iter().filter(|(name, _)| !is_long || chosen.contains(name));
         let mut boxes: Vec<_> = offered.map(|(name, label)| Choice::new(name, label, chosen.contains(name))).collect();
         let others = chosen.iter().filter(|name| !is_typed && all.iter().all(|(known, _)| known != *name));

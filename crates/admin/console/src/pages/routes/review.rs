@@ -63,7 +63,8 @@ fn about_partners(problems: &[PartnerProblem], beginning: &str) -> Option<Findin
 }
 
 fn findings(editing: &Editing, effects: &RouteEffects) -> Vec<Finding> {
-    let (draft, names) = (&editing.draft, effects.accounts.iter().map(|name| name.as_str()).collect::<Vec<_>>());
+    let draft = &editing.draft;
+    let names = effects.accounts.iter().map(|name| name.as_str()).collect::<Vec<_>>();
     let mut found = vec![match names.len() {
         0 => finding("warn", "It applies to no partner yet, because its groups are empty."),
         count => finding("ok", format!("It applies to {}: {}.", partners(count), first_few(&names))),
@@ -133,7 +134,8 @@ pub(super) async fn save(
     fields: &[(String, String)],
     confirmed: Option<u64>,
 ) -> Result<HttpResponse, Vec<ApiError>> {
-    let (route, Editing { visitor, draft, .. }) = (editing.check()?, editing);
+    let route = editing.check()?;
+    let Editing { visitor, draft, .. } = editing;
     if draft.is_schedule() {
         let effects = route.effects(&visitor.admin).await.map_err(|error| vec![error])?;
         if effects.deletes.is_some_and(|deletions| confirmed < Some(deletions.files)) {

@@ -18,7 +18,8 @@ pub(in crate::pages) struct StepList {
 
 /// `on-failure` is not a sentence of its own, but the beginning of those that follow it.
 pub(in crate::pages) fn step_list(steps: &[StepView]) -> StepList {
-    let (mut sentences, mut has_failed) = (Vec::new(), false);
+    let mut sentences = Vec::new();
+    let mut has_failed = false;
     for step in steps {
         if step.as_change().kind() == ON_FAILURE {
             has_failed = true;

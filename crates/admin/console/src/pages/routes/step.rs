@@ -142,7 +142,8 @@ impl DraftStep {
     /// A form cannot express every value, such as a name pattern with a comma. A field that the user has not changed therefore takes its
     /// value from `origin`, the saved step.
     pub(super) fn values(&self, origin: Option<&StepView>) -> (Map<String, Value>, Vec<SettingError>) {
-        let (mut values, mut errors) = (Map::new(), self.missing());
+        let mut values = Map::new();
+        let mut errors = self.missing();
         let Some(known) = settings_of_kind(&self.kind) else { return (values, errors) };
         let shown = origin.map(|view| Self::of_view(view, 0).settings()).unwrap_or_default();
         let saved = origin.map(|view| without_defaults(view.as_change())).unwrap_or_default();

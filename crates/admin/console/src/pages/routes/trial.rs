@@ -79,7 +79,8 @@ impl Trial {
 
     /// The first partners of a shared route.
     fn partners_of(editing: &Editing) -> Vec<String> {
-        let (draft, state) = (&editing.draft, editing.visitor.admin.view().state);
+        let draft = &editing.draft;
+        let state = editing.visitor.admin.view().state;
         let is_member = |name: &&AccountName| {
             state.settings_of(name).groups().iter().any(|group| draft.groups.contains(group.as_str()))
         };
@@ -102,14 +103,17 @@ impl Trial {
             (draft.is_shared, draft.is_schedule(), draft.is_of_files());
         self.tests_saved_steps = visitor.administer().is_err();
         let has_steps = !self.tests_saved_steps || draft.version != 0;
-        (self.may_test, self.error) = (draft.has_names() && has_steps && visitor.operate().is_ok(), error);
+        self.may_test = draft.has_names() && has_steps && visitor.operate().is_ok();
+        self.error = error;
         self.partners = Self::partners_of(editing);
         self.start =
             draft.steps.first().map(|step| Sentence::new(&step.kind, step.settings()).rest).unwrap_or_default();
         let Some(account) = self.account(editing).ok().filter(|name| AccountName::parse(name).is_ok()) else {
             return Ok(());
         };
-        let (admin, limit, account) = (visitor.admin.clone(), Some(SUBJECTS_MAX), Some(account));
+        let admin = visitor.admin.clone();
+        let limit = Some(SUBJECTS_MAX);
+        let account = Some(account);
         if self.is_of_files {
             let direction = Some("sent".to_owned());
             let query = web::Query(TransferQuery { limit, account, direction, ..TransferQuery::default() });
@@ -152,7 +156,8 @@ impl Trial {
             (false, Ok(id)) => DryRunRequest { event: Some(EventId(id)), ..wanted },
             (false, Err(_)) => return Err(one(ApiError::invalid("subject", "enter the number of an event"))),
         };
-        let (account, guard) = (web::Path::from(self.account(editing).map_err(one)?), visitor.read().map_err(one)?);
+        let account = web::Path::from(self.account(editing).map_err(one)?);
+        let guard = visitor.read().map_err(one)?;
         let found = dry_run::dry_run(visitor.admin.clone(), guard, account, Body(request)).await.map_err(one)?;
         self.dry_run = Some(found.into_inner());
         Ok(())

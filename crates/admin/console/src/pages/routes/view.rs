@@ -199,7 +199,8 @@ pub(super) fn frame_of(visitor: &Visitor, draft: &Draft) -> Frame {
 /// The next runs in the schedule's own time zone. `None` for a visitor who may not see calendars.
 fn next_runs(editing: &Editing) -> Option<String> {
     let step = editing.draft.steps.first().filter(|_| editing.draft.is_schedule())?;
-    let (guard, mut errors) = (editing.visitor.read().ok()?, Vec::new());
+    let guard = editing.visitor.read().ok()?;
+    let mut errors = Vec::new();
     let read = editing.read_step(0, step, &mut errors).filter(|_| errors.is_empty());
     let times = match read {
         Some(read) => route_drafts::next_runs_ms(&editing.visitor.admin.view().state, &guard, read.stored, NEXT_RUNS)
@@ -220,7 +221,8 @@ fn next_runs(editing: &Editing) -> Option<String> {
 }
 
 fn origin_note(editing: &Editing) -> Option<String> {
-    let (draft, origin) = (&editing.draft, editing.origin.as_ref().filter(|_| !editing.has_conflict())?);
+    let draft = &editing.draft;
+    let origin = editing.origin.as_ref().filter(|_| !editing.has_conflict())?;
     let source = Draft::new(&draft.origin.account, &draft.origin.kind).title();
     let mut note = format!("This draft is a copy of: {source}, version {}. It is not saved yet.", origin.view.version);
     if !origin.left_out.is_empty() {
@@ -234,7 +236,8 @@ pub(super) async fn show(editing: Editing, mut shown: Shown) -> Answer {
     // Reloading the page, as other forms advise, would be of no use: the editor can save over the other version.
     let reworded = |error: &ApiError| if editing.has_conflict() { error.clone() } else { in_words(error) };
     shown.errors = shown.errors.iter().map(reworded).collect();
-    let (frame, choices) = (frame_of(visitor, draft), Choices::of(visitor));
+    let frame = frame_of(visitor, draft);
+    let choices = Choices::of(visitor);
     let mut trial = (!frame.is_delegate).then_some(std::mem::take(&mut shown.trial));
     let error_at = |field: &str| message_at(&shown.errors, field);
     if let Some(trial) = &mut trial {

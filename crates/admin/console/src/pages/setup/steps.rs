@@ -281,7 +281,8 @@ fn synchronised(facts: &Facts) -> Step {
 }
 
 fn under_load(facts: &Facts) -> Step {
-    let (threads, sizing) = (facts.value(THREADS), facts.value(SIZING));
+    let threads = facts.value(THREADS);
+    let sizing = facts.value(SIZING);
     let finding = match sizing {
         "auto" => format!("Automatic, up to {threads} on each node."),
         _ => format!("{threads} on each node. For higher loads, set sizing to auto."),

@@ -33,7 +33,8 @@ pub(super) struct PresentedKey {
 impl UntrustedKeys {
     /// Removes the checks that failed for their host key, and lists each key once.
     pub(super) fn take(view: &IntegrationView, checks: &mut Vec<IntegrationCheck>) -> Self {
-        let (mut keys, mut nodes_disagree) = (Vec::<PresentedKey>::new(), false);
+        let mut keys = Vec::<PresentedKey>::new();
+        let mut nodes_disagree = false;
         for check in checks.iter().filter(|check| !check.succeeded) {
             let presented = presented_host_keys(&check.detail);
             let differs = |other: &IntegrationCheck| {
@@ -42,7 +43,8 @@ impl UntrustedKeys {
             };
             nodes_disagree |= !presented.is_empty() && checks.iter().any(differs);
             for fingerprint in presented {
-                let (server, node) = (check.server.clone(), check.node.to_string());
+                let server = check.server.clone();
+                let node = check.node.to_string();
                 match keys.iter_mut().find(|key| key.server == server && key.fingerprint == fingerprint) {
                     Some(key) => key.nodes.push(node),
                     None => keys.push(PresentedKey { server, fingerprint, nodes: vec![node] }),

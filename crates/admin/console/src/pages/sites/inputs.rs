@@ -138,7 +138,8 @@ pub(super) fn groups(kinds: &[&SiteKind], view: &IntegrationView) -> Vec<InputGr
     }
     values.push(("urls".to_owned(), view.urls.join("\n")));
     values.push(("authorities_pem".to_owned(), view.authorities_pem.clone()));
-    let (mut groups, mut names) = (Vec::new(), Vec::new());
+    let mut groups = Vec::new();
+    let mut names = Vec::new();
     for &(title, entries) in GROUPS {
         let mut inputs = Vec::new();
         for (index, &Entry(name, control, label, help)) in entries.iter().enumerate() {
@@ -146,8 +147,8 @@ pub(super) fn groups(kinds: &[&SiteKind], view: &IntegrationView) -> Vec<InputGr
             let field = if name == "passphrase" { entries[index - 1].0 } else { name };
             let kind = kinds.iter().find(|kind| kind.has(field));
             let value = values.iter().find(|(known, _)| known == name).map(|(_, value)| value.clone());
-            let (value, is_stored_secret) =
-                (value.unwrap_or_default(), view.secret_parts.iter().any(|part| part == name));
+            let value = value.unwrap_or_default();
+            let is_stored_secret = view.secret_parts.iter().any(|part| part == name);
             if (kind.is_some() || is_stored_secret || !value.is_empty()) && !names.contains(&name) {
                 let (label, help) = kind.and_then(|kind| kind.wording(name)).unwrap_or((label, help));
                 names.push(name);

@@ -65,7 +65,9 @@ struct NewKey {
 
 async fn generate(Form { visitor, fields }: Form<NewKey>) -> Answer {
     visitor.administer()?;
-    let (name, user_id, mut checks) = (fields.name.trim(), fields.user_id.trim().to_owned(), Checks::default());
+    let name = fields.name.trim();
+    let user_id = fields.user_id.trim().to_owned();
+    let mut checks = Checks::default();
     checks.take(check_name(&visitor, name, 0));
     if user_id.is_empty() || user_id.len() > USER_ID_BYTES_MAX || user_id.contains(char::is_control) {
         let detail = format!("the owner must be one line of 1 to {USER_ID_BYTES_MAX} bytes");
@@ -92,7 +94,9 @@ struct ImportedKey {
 async fn import(Upload { visitor, fields, file }: Upload<ImportedKey>) -> Answer {
     visitor.administer()?;
     let ImportedKey { name, version, key, passphrase, accept_older } = fields;
-    let (name, key, passphrase) = (name.trim(), Zeroizing::new(key), Zeroizing::new(passphrase));
+    let name = name.trim();
+    let key = Zeroizing::new(key);
+    let passphrase = Zeroizing::new(passphrase);
     let field = if file.is_empty() { "key" } else { "file" };
     let reading = move || match (key.trim().as_bytes(), &file[..]) {
         ([], []) => Err(ApiError::invalid("key", "choose a file, or paste the key")),

@@ -93,7 +93,8 @@ pub(in crate::pages) async fn save_site(Form { visitor, mut fields }: Form<Vec<(
         |name: &str| fields.extract_if(.., |(field, _)| field == name).map(|(_, value)| value).collect::<String>();
     let [name, version, scheme, urls, authorities_pem, passphrase, _] =
         ["name", "version", "protocol", "urls", "authorities_pem", "passphrase", "csrf"].map(take);
-    let (name, version) = (name.trim(), version.parse().unwrap_or(0));
+    let name = name.trim();
+    let version = version.parse().unwrap_or(0);
     let mut errors: Vec<ApiError> = check_name(&visitor, name, version).err().into_iter().collect();
     fields.retain(|pair| {
         let read = Service::from_pairs(Integration::SITE, std::slice::from_ref(pair));

@@ -28,7 +28,8 @@ pub(super) fn parse(text: &str) -> Result<Vec<Expression>, Obstacle> {
     if text.len() > TEXT_BYTES_MAX {
         return undecided(format!("it has more than {TEXT_BYTES_MAX} bytes"));
     }
-    let (mut parts, mut parser) = (Vec::new(), Parser { rest: text });
+    let mut parts = Vec::new();
+    let mut parser = Parser { rest: text };
     loop {
         let (literal, rest) = parser.rest.split_at(parser.rest.find("${").unwrap_or(parser.rest.len()));
         if literal.contains('\\') || literal.contains("#{") {
@@ -147,7 +148,8 @@ impl<'a> Parser<'a> {
 
     /// Reads from behind the opening quote. The language has only three escapes.
     fn string(&mut self, quote: char) -> Result<String, Obstacle> {
-        let (mut text, mut characters) = (String::new(), self.rest.chars());
+        let mut text = String::new();
+        let mut characters = self.rest.chars();
         loop {
             match characters.next() {
                 None => return undecided("a closing quote is missing"),

@@ -44,7 +44,8 @@ fn placeholder(text: &str) -> Vec<Piece> {
 }
 
 fn date_format(pattern: &str) -> Result<String, Obstacle> {
-    let (mut format, mut rest) = (String::new(), pattern);
+    let mut format = String::new();
+    let mut rest = pattern;
     while let Some(first) = rest.chars().next() {
         let (run, behind) = rest.split_at(rest.len() - rest.trim_start_matches(first).len());
         match DATE_FIELDS.iter().find(|(java, _)| *java == run) {

@@ -38,7 +38,8 @@ impl Planner<'_> {
         let is_counted = |item: &&Item| {
             matches!(item.section, Section::Services(_) | Section::Groups | Section::Accounts | Section::As2Partners)
         };
-        let (count, limit) = (absent.iter().filter(is_counted).count(), Command::BATCH_REMOVALS_MAX);
+        let count = absent.iter().filter(is_counted).count();
+        let limit = Command::BATCH_REMOVALS_MAX;
         if count > limit {
             let message = format!(
                 "{count} accounts, groups and integrations would be removed, but the limit is {limit}: remove them in several steps"

@@ -73,8 +73,8 @@ impl Planner<'_> {
         let Some(given) = given.filter(|steps| !steps.is_empty()) else {
             return self.fail(entry, "steps", "a route needs a list of steps, such as [{ type = \"checksum\" }]");
         };
-        let (count, mut list) =
-            (given.len(), StepList { former: &former.route.steps, steps: Vec::new(), secrets: Vec::new() });
+        let count = given.len();
+        let mut list = StepList { former: &former.route.steps, steps: Vec::new(), secrets: Vec::new() };
         for (position, step) in given.into_iter().enumerate() {
             let step = match step {
                 Value::Object(fields) => self.step(entry, position, fields, &mut list),
@@ -95,7 +95,9 @@ impl Planner<'_> {
             let checked = check(&self.state, &wanted);
             self.check(entry, checked)?;
         }
-        let (route, groups, accounts) = (Arc::unwrap_or_clone(wanted.route), wanted.groups, wanted.accounts);
+        let route = Arc::unwrap_or_clone(wanted.route);
+        let groups = wanted.groups;
+        let accounts = wanted.accounts;
         let command = match account {
             Some(_) if !groups.is_empty() || !accounts.is_empty() => {
                 let key = if groups.is_empty() { "accounts" } else { "groups" };
@@ -122,7 +124,8 @@ impl Planner<'_> {
     }
 
     fn step(&mut self, entry: &Entry, position: usize, mut fields: Fields, list: &mut StepList<'_>) -> Option<Step> {
-        let (prefix, path) = (format!("steps[{position}]."), format!("steps[{position}].key"));
+        let prefix = format!("steps[{position}].");
+        let path = format!("steps[{position}].key");
         let is_webhook = fields.get("type").is_some_and(|kind| kind == "webhook");
         let key = if is_webhook { fields.remove("key") } else { None };
         let change = self.typed(entry, &prefix, fields, parse::<StepChange>);

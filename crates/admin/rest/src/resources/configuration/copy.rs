@@ -59,7 +59,8 @@ pub(super) fn copy_of(
     let domains = state.logins_of(name).filter_map(Login::mail).filter_map(domain).collect();
     let [site, key] = ["site", "pgp_key"].map(|key| set_up.account.get(key).cloned());
     let original = Original { state, name: name.as_str(), site, key, domains };
-    let (mut remarks, mut left_out) = (Vec::new(), vec!["passwords and SSH keys".to_owned()]);
+    let mut remarks = Vec::new();
+    let mut left_out = vec!["passwords and SSH keys".to_owned()];
     let groups = state.settings_of(name).groups().iter().map(|group| Item::new(Section::Groups, group.as_str()));
     let of_groups: Vec<Fields> = groups.filter_map(|item| stored::fields(state, secrets, &item)).collect();
     // A delegate cannot override what a group sets.
@@ -136,7 +137,8 @@ impl Original<'_> {
             Value::Object(all) => return all.values().any(|one| self.is_named_in(one)),
             _ => return false,
         };
-        let (text, name) = (text.to_lowercase(), self.name.to_lowercase());
+        let text = text.to_lowercase();
+        let name = self.name.to_lowercase();
         let is_word = |at: usize| {
             !text[..at].ends_with(char::is_alphanumeric) && !text[at + name.len()..].starts_with(char::is_alphanumeric)
         };

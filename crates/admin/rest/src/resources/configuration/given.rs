@@ -15,7 +15,8 @@ fn secrets_of(entries: &[Entry]) -> BTreeSet<&str> {
 
 /// The keys that use a secret as a value, which reports and exports would show.
 pub(super) fn exposed_secrets(entries: &[Entry]) -> Vec<FileError> {
-    let (secrets, mut errors) = (secrets_of(entries), Vec::new());
+    let secrets = secrets_of(entries);
+    let mut errors = Vec::new();
     for entry in entries {
         let exposed = entry.values.iter().filter(|(_, name)| secrets.contains(name.as_str()));
         for (path, name) in exposed.take(ERRORS_MAX - errors.len()) {

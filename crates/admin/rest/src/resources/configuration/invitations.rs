@@ -26,7 +26,8 @@ impl Planner<'_> {
     /// Invites a login that has neither a password nor a key, unless its latest invitation went to its present address.
     pub(super) fn invite_once(&mut self, entry: &Entry, name: &AccountName, invites: Option<bool>) -> Option<()> {
         let Some(login) = self.state.login(name).filter(|_| invites == Some(true)) else { return Some(()) };
-        let (account, address) = (login.account.name.clone(), login.mail().unwrap_or_default().to_owned());
+        let account = login.account.name.clone();
+        let address = login.mail().unwrap_or_default().to_owned();
         let has_credential =
             login.row.password != Password::None || self.state.partners.ssh_keys_of(name).next().is_some();
         let latest = self.state.grants.invitation_of(&account, name).map(|(_, grant)| grant);

@@ -70,7 +70,8 @@ async fn export(
     _: Read,
     query: web::Query<ExportQuery>,
 ) -> Result<web::Json<ConfigurationExport>, ApiError> {
-    let (state, secrets) = (admin.latest_view().await.state, admin.parts().secrets.clone());
+    let state = admin.latest_view().await.state;
+    let secrets = admin.parts().secrets.clone();
     let writing = web::block(move || writer::export(&state, &secrets, query.keep_partner_keys)).await;
     writing.map(web::Json).map_err(|error| ApiError::internal(error.to_string()))
 }
@@ -81,12 +82,16 @@ async fn apply(
     body: LargeBody<ConfigurationRequest>,
 ) -> Result<web::Json<ConfigurationReport>, ApiError> {
     let (request, turn) = body.read_in_turn().await?;
-    let (state, dry_run, rehearse_s) = (admin.fresh_view().await?.state, request.dry_run, request.rehearse_s);
+    let state = admin.fresh_view().await?.state;
+    let dry_run = request.dry_run;
+    let rehearse_s = request.rehearse_s;
     if rehearse_s.is_some_and(|period_s| period_s == 0 || !dry_run) {
         return Err(ApiError::invalid("rehearse_s", "a rehearsal needs dry_run, and a period of at least a second"));
     }
     let before = std::sync::Arc::clone(&state);
-    let (handle, author, batch) = (Admin::clone(&admin), caller.name.clone(), u128::from_le_bytes(random_bytes()?));
+    let handle = Admin::clone(&admin);
+    let author = caller.name.clone();
+    let batch = u128::from_le_bytes(random_bytes()?);
     let planning = web::block(move || {
         let (commands, report, after) = plan::plan(&handle, &state, &author, &request)?;
         super::settings_check::check_new_accounts_in(&state, &commands)?;

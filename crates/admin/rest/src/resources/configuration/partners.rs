@@ -60,7 +60,8 @@ impl Planner<'_> {
         });
         let (settings, change) = read.filter(|_| entry.unread.is_empty())?;
         let (shares, settings) = settings.into_iter().partition(|one| matches!(one, StoredSetting::SharedFolders(_)));
-        let (quota_bytes, quota_files) = (Some(change.quota_bytes.flatten()), Some(change.quota_files.flatten()));
+        let quota_bytes = Some(change.quota_bytes.flatten());
+        let quota_files = Some(change.quota_files.flatten());
         let put = PutPartnerGroup { quota_bytes, quota_files, ..put_group(name, settings) };
         self.put_entry(entry, Command::Partners(PutPartnerGroup(put)), Vec::new())?;
         Some(shares)
@@ -288,7 +289,8 @@ impl Planner<'_> {
 
     /// Puts a placeholder for a faulty new item into the copy, so that the items that refer to it report no errors of their own.
     pub(super) fn stand_in(&mut self, item: &Item) {
-        let (settings, now_ms) = (vec![StoredSetting::KeysOnly(true)], now_ms());
+        let settings = vec![StoredSetting::KeysOnly(true)];
+        let now_ms = now_ms();
         let command = match item.section {
             Section::Groups => {
                 item.name.parse().map(|name| Command::Partners(PutPartnerGroup(put_group(name, settings))))

@@ -31,11 +31,17 @@ struct Header {
 
 /// Returns the bytes of each piece.
 pub(super) fn pieces(text: &str) -> Result<Vec<Range<usize>>, Flaw> {
-    let (mut pieces, mut start, mut tokens, mut containers) = (Vec::new(), 0, 0, 0);
-    let (mut depth, mut begins_line, mut header) = (0_usize, true, None::<Header>);
+    let mut pieces = Vec::new();
+    let mut start = 0;
+    let mut tokens = 0;
+    let mut containers = 0;
+    let mut depth = 0_usize;
+    let mut begins_line = true;
+    let mut header = None::<Header>;
     let mut key_dots = 0;
     for token in Source::new(text).lex() {
-        let (kind, offset) = (token.kind(), token.span().start());
+        let kind = token.kind();
+        let offset = token.span().start();
         tokens += 1;
         match kind {
             TokenKind::LeftSquareBracket | TokenKind::LeftCurlyBracket => {
@@ -49,7 +55,9 @@ pub(super) fn pieces(text: &str) -> Result<Vec<Range<usize>>, Flaw> {
                 if let Some(header) = header.take().filter(|one| one.dots <= HEADER_DOTS_MAX && tokens > TOKENS_WANTED)
                 {
                     pieces.push(start..header.start);
-                    (start, tokens, containers) = (header.start, 0, 0);
+                    start = header.start;
+                    tokens = 0;
+                    containers = 0;
                 }
             }
             TokenKind::Dot => {

@@ -120,7 +120,8 @@ impl<'a> Planner<'a> {
 
     /// Plans the items that differ from the stored ones.
     pub(super) fn items(&mut self, entries: &[Entry]) -> Result<(), ApiError> {
-        let (mut differing, mut new_items) = (Vec::<&Entry>::new(), 0);
+        let mut differing = Vec::<&Entry>::new();
+        let mut new_items = 0;
         for entry in entries {
             let stored = self.fields(&entry.item);
             new_items += usize::from(stored.is_none());
@@ -191,7 +192,8 @@ impl<'a> Planner<'a> {
     /// Applies a command to the copy, and adds it to the plan if it changes the item or has new secrets.
     pub(super) fn put(&mut self, item: &Item, command: Command, secrets: Vec<KeyChange>) -> Result<(), ApiError> {
         crate::resources::settings_check::check_planned(&self.state, &command, &mut self.pending_users)?;
-        let (before, fields) = (self.state.clone(), self.fields(item));
+        let before = self.state.clone();
+        let fields = self.fields(item);
         self.state.apply(&command)?;
         if secrets.is_empty() && self.fields(item) == fields {
             self.state = before;

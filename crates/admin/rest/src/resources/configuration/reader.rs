@@ -79,7 +79,8 @@ pub(super) fn read(request: &ConfigurationRequest) -> Result<Contents, Fatal> {
         let message = format!("a request can have {FILES_MAX} files with {} MiB in total", TEXT_BYTES_MAX >> 20);
         return Err(vec![FileError::general(message)]);
     }
-    let (mut contents, mut budget) = (Contents::default(), Budget::default());
+    let mut contents = Contents::default();
+    let mut budget = Budget::default();
     for (file, (_, text)) in request.files().enumerate() {
         let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
         let pieces = pieces(&text).map_err(|(offset, message)| {
@@ -88,9 +89,12 @@ pub(super) fn read(request: &ConfigurationRequest) -> Result<Contents, Fatal> {
         })?;
         let mut start = Place { file, line: 1 };
         for piece in pieces {
-            let (is_first, text) = (piece.start == 0, &text[piece]);
+            let is_first = piece.start == 0;
+            let text = &text[piece];
             let line_ends: Vec<u32> = text.match_indices('\n').map(|(at, _)| at as u32).collect();
-            let (values, contents, budget) = (&request.values, &mut contents, &mut budget);
+            let values = &request.values;
+            let contents = &mut contents;
+            let budget = &mut budget;
             Reader { start, line_ends: &line_ends, values, contents, budget }.piece(text, is_first)?;
             start.line += line_ends.len();
         }
@@ -158,7 +162,8 @@ impl Reader<'_> {
             return Err(vec![self.error(version.map_or(0, |value| value.span().start), "version", message)]);
         }
         for (key, node) in document.iter().filter(|(key, _)| key.get_ref() != "version") {
-            let (title, offset) = (&**key.get_ref(), key.span().start);
+            let title = &**key.get_ref();
+            let offset = key.span().start;
             match (title, node.get_ref()) {
                 (KEEP_PARTNER_KEYS, DeValue::Boolean(keeps)) => self.contents.keeps_partner_keys |= *keeps,
                 (KEEP_PARTNER_KEYS, _) => self.report(self.error(offset, title, "write true or false".to_owned()))?,

@@ -58,7 +58,8 @@ pub(super) fn scalar_text(value: &Value) -> Option<String> {
 /// Replaces the references in a string, and adds the names of their values to `used`. A string that is one reference gets the type of its
 /// value. Values are not searched again. A result that is too long for an item is returned unfinished, for the caller to refuse.
 pub(super) fn resolve<'t>(text: &'t str, values: &Fields, used: &mut BTreeSet<&'t str>) -> Result<Value, ValueError> {
-    let (mut resolved, mut rest) = (String::new(), text);
+    let mut resolved = String::new();
+    let mut rest = text;
     while let Some(start) = rest.find("${").filter(|_| resolved.len() <= ITEM_MAX.bytes) {
         let (before, from) = rest.split_at(start);
         let marker = [VALUE, SECRET].into_iter().find(|marker| from.starts_with(marker));

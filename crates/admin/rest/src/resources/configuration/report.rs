@@ -60,9 +60,11 @@ fn changed_keys(old: Fields, new: Fields) -> Vec<KeyChange> {
 impl Planner<'_> {
     /// `original` is the state before the plan. With `only`, the routes are checked for that account alone.
     pub(super) fn describe(&mut self, original: &State, only: Option<&AccountName>) {
-        let (mut changes, mut warnings) = (Vec::new(), Vec::new());
+        let mut changes = Vec::new();
+        let mut warnings = Vec::new();
         for (item, secrets) in &self.changed {
-            let (old, new) = (stored::fields(original, &self.admin.parts().secrets, item), self.fields(item));
+            let old = stored::fields(original, &self.admin.parts().secrets, item);
+            let new = self.fields(item);
             let action = match (&old, &new) {
                 (None, _) => ItemAction::Add,
                 (_, None) => ItemAction::Remove,
@@ -153,7 +155,8 @@ impl Planner<'_> {
         }
         let name: IntegrationName = item.name.parse().ok()?;
         let detail = |state: &State| flotilla_integrations::detail(state, &name, state.integrations.get(&name)?);
-        let (old, new) = (detail(original)?, detail(&self.state)?);
+        let old = detail(original)?;
+        let new = detail(&self.state)?;
         (old != new).then(|| format!("{item}: the {old} is replaced by the {new}"))
     }
 

@@ -65,7 +65,8 @@ impl Planner<'_> {
 
     pub(super) fn service(&mut self, entry: &Entry, kind: &str) -> Option<()> {
         let name: IntegrationName = self.check(entry, typed_name(&entry.item.name))?;
-        let (mut fields, stored) = (entry.fields.clone(), self.fields(&entry.item).unwrap_or_default());
+        let mut fields = entry.fields.clone();
+        let stored = self.fields(&entry.item).unwrap_or_default();
         let has_secrets = ![Integration::PGP_KEY, Integration::CALENDAR].contains(&kind);
         let secrets =
             if has_secrets { self.service_secrets(entry, &mut fields, &stored) } else { Some(Default::default()) };
@@ -73,7 +74,8 @@ impl Planner<'_> {
         let ((secrets, passphrase), request) = secrets.zip(request).filter(|_| entry.unread.is_empty())?;
         let given = secrets.iter().filter(|(_, text)| text.is_some()).map(|(part, _)| part.name());
         let mut given: Vec<_> = given.map(|key| new_secret(key, stored.contains_key(key))).collect();
-        let (request, state) = (IntegrationRequest { secrets, passphrase, ..request }, Arc::new(self.state.clone()));
+        let request = IntegrationRequest { secrets, passphrase, ..request };
+        let state = Arc::new(self.state.clone());
         let checked = wait(integrations::checked(self.admin, &state, &name, request, &mut None));
         let mut integration = self.check(entry, checked)?;
         let keys = self.admin.parts().secrets.current();
@@ -97,9 +99,11 @@ impl Planner<'_> {
         fields: &mut Fields,
         stored: &Fields,
     ) -> Option<(SecretChanges, Option<Password>)> {
-        let (mut changes, mut is_valid) = (SecretChanges::new(), true);
+        let mut changes = SecretChanges::new();
+        let mut is_valid = true;
         for part in SecretPart::ALL {
-            let (value, is_stored): (Option<Value>, _) = (fields.remove(part.name()), stored.contains_key(part.name()));
+            let value: Option<Value> = fields.remove(part.name());
+            let is_stored = stored.contains_key(part.name());
             if value.is_none() && is_stored {
                 self.keeps_secret(&entry.item, part.name());
             }

@@ -47,7 +47,8 @@ pub async fn show(
     name: web::Path<String>,
     query: web::Query<SetUpQuery>,
 ) -> Result<web::Json<PartnerSetUp>, ApiError> {
-    let (name, state): (AccountName, _) = (typed_name(&name)?, admin.view().state);
+    let name: AccountName = typed_name(&name)?;
+    let state = admin.view().state;
     scope.require(&name)?;
     accounts::find(&state, &name)?;
     let mut set_up = stored_set_up(&state, &admin.parts().secrets, &name);
@@ -148,8 +149,10 @@ pub async fn save(
     let name: AccountName = typed_name(name).map_err(|error| vec![error])?;
     permitted_groups(&guard, (request.set_up.version != 0).then_some(&name)).map_err(|error| vec![error])?;
     let AdministerOf(caller, scope) = guard;
-    let (state, dry_run) = (admin.fresh_view().await.map_err(|error| vec![error])?.state, request.dry_run);
-    let (handle, author) = (Admin::clone(&admin), caller.name.clone());
+    let state = admin.fresh_view().await.map_err(|error| vec![error])?.state;
+    let dry_run = request.dry_run;
+    let handle = Admin::clone(&admin);
+    let author = caller.name.clone();
     let planning = web::block(move || {
         let former = stored_set_up(&state, &handle.parts().secrets, &name);
         restore_withheld(&mut request.set_up, &scope.shown(&state, former.clone()), &former);
@@ -378,7 +381,8 @@ impl Planner<'_> {
         row.accounts.retain(|other| other != name);
         row.accounts.extend(joins.then(|| name.clone()));
         crate::resources::routes::check_loops(&self.state, None, &kind, &row)?;
-        let (item, route) = (Item::of_route(None, &kind), Arc::unwrap_or_clone(row.route));
+        let item = Item::of_route(None, &kind);
+        let route = Arc::unwrap_or_clone(row.route);
         let change =
             SharedRouteChange::Put { kind, route, groups: row.groups, accounts: row.accounts, expected_version: None };
         self.put(&item, Command::Routes(ChangeSharedRoutes { change, now_ms: now_ms() }), Vec::new())

@@ -133,7 +133,8 @@ fn service(state: &State, secrets: &GuardedSecretHandle, kind: &str, name: &Inte
 /// The keys of an account or of a further login.
 pub(super) fn account(state: &State, item: &Item, omits_partner_keys: bool) -> Option<Fields> {
     let login = state.login(&item.name.parse().ok()?).filter(|login| Item::of_login(login.row) == *item)?;
-    let (row, name) = (login.row, login.name());
+    let row = login.row;
+    let name = login.name();
     let keys = state.partners.ssh_keys_of(name).filter(|key| !(omits_partner_keys && key.is_partners_own())).map(|key| {
         let expires_at = key.expires_ms.map(from_ms);
         set_keys(
@@ -160,7 +161,8 @@ pub(super) fn account(state: &State, item: &Item, omits_partner_keys: bool) -> O
 fn route(state: &State, item: &Item) -> Option<Fields> {
     let (account, kind) = item.route_key().ok()?;
     let row = state.routes.route_in_use(account.as_ref(), &kind)?;
-    let (mut described, mut keys) = (Vec::new(), 0);
+    let mut described = Vec::new();
+    let mut keys = 0;
     for step in &row.route.steps {
         let mut fields = set_keys(json!(steps::describe(step).as_change()));
         if fields.remove("keep_key").is_some() {

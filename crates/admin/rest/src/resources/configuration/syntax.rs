@@ -43,7 +43,8 @@ fn cause_of(line: &str) -> Option<&'static str> {
 
 impl Surroundings {
     pub(super) fn of(text: &str, first_line: usize, faulty: &BTreeSet<usize>) -> Self {
-        let (mut header, mut lines) = ("", BTreeMap::new());
+        let mut header = "";
+        let mut lines = BTreeMap::new();
         for (number, line) in (first_line..).zip(text.split('\n')) {
             if line.starts_with('[') || header_of(line).is_some() {
                 header = header_of(line).unwrap_or_default();

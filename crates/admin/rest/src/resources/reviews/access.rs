@@ -58,7 +58,8 @@ pub(super) fn page(state: &State, scope: &Scope, query: &AccessQuery) -> Result<
 }
 
 fn owners<'a>(state: &'a State, scope: &Scope, query: &AccessQuery) -> Result<Vec<EntryOwner<'a>>, ApiError> {
-    let (names, only) = ((query.account.as_deref(), query.group.as_deref()), query.only.as_deref());
+    let names = (query.account.as_deref(), query.group.as_deref());
+    let only = query.only.as_deref();
     if !matches!(only, None | Some("partners" | "administrators")) {
         return Err(ApiError::invalid("only", "write partners or administrators"));
     }
@@ -240,7 +241,8 @@ impl Review<'_> {
     }
 
     fn login(&self, login: Login<'_>, common: LoginReview) -> LoginReview {
-        let (state, has_sftp) = (self.state, login.protocols().contains(&Protocol::Sftp));
+        let state = self.state;
+        let has_sftp = login.protocols().contains(&Protocol::Sftp);
         let keys = state.partners.ssh_keys_of(login.name());
         let keys = keys.filter(|key| key.expires_ms.is_none_or(|end_ms| self.now_ms < end_ms));
         let authorities = state.parameters.effective("Sftp.certificateAuthorities", None);

@@ -43,7 +43,8 @@ fn kind_named(name: &str) -> Result<ExpiryKind, ApiError> {
 }
 
 fn find(admin: &Admin, scope: &Scope, query: &ExpiryQuery, part: &Part) -> Result<Found<ExpiryView>, ApiError> {
-    let (state, now_ms) = (admin.view().state, now_ms());
+    let state = admin.view().state;
+    let now_ms = now_ms();
     let until_ms = now_ms.saturating_add(query.within_days.unwrap_or(ExpiryQuery::DAYS_DEFAULT).saturating_mul(DAY_MS));
     let kind = query.kind.as_deref().map(kind_named).transpose()?;
     let names = (query.account.as_deref(), query.group.as_deref());

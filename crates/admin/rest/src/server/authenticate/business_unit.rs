@@ -177,7 +177,8 @@ impl Unit<'_> {
         before: Option<&StoredSetting>,
         rows: &[&PartnerGroup],
     ) -> Result<(), ApiError> {
-        let (state, field) = (self.state, field_of(setting));
+        let state = self.state;
+        let field = field_of(setting);
         let mut of_groups = rows.iter().flat_map(|row| &row.settings);
         let overrides = !matches!(
             setting,

@@ -21,7 +21,8 @@ pub(super) fn by_certificate(admin: &Admin, request: &HttpRequest) -> Option<Res
     let row = state.administrators.certificates().get(fingerprint);
     let owner = row.and_then(|row| Some((row, state.administrators.get(&row.owner)?)));
     let refuse = |detail: &str| {
-        let (name, shown) = (row.map(|row| row.owner.as_str()), format!("certificate {fingerprint}"));
+        let name = row.map(|row| row.owner.as_str());
+        let shown = format!("certificate {fingerprint}");
         admin.login_guard().record(name, &remote_address(request), detail, Some(&shown));
         refused(detail)
     };

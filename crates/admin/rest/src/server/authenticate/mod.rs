@@ -114,9 +114,11 @@ fn no_credentials() -> ApiError {
 
 /// Authenticates an API token, or the local token from a member's data folder.
 fn bearer(admin: &Admin, token: &str, user: Option<&str>, remote: String) -> Result<Caller, ApiError> {
-    let (now_ms, state) = (now_ms(), admin.view().state);
+    let now_ms = now_ms();
+    let state = admin.view().state;
     let refuse = |row: Option<&ApiToken>, reason: &str| {
-        let (owner, token) = (row.map(|row| row.owner.as_str()), row.map(|row| format!("token {}", row.name)));
+        let owner = row.map(|row| row.owner.as_str());
+        let token = row.map(|row| format!("token {}", row.name));
         admin.login_guard().record(owner, &remote, reason, token.as_deref());
         bad_credentials()
     };

@@ -34,7 +34,8 @@ pub fn idle_timeout(state: &State) -> Duration {
 
 /// The milliseconds until the request's session ends unless it is used, and whether a use would extend it.
 pub fn session_end(admin: &Admin, request: &HttpRequest) -> Option<(u64, bool)> {
-    let (cookie, state) = (session_of(admin, request)?.cookie, admin.view().state);
+    let cookie = session_of(admin, request)?.cookie;
+    let state = admin.view().state;
     let expires_ms = state.administrators.login_sessions().get(&cookie.id)?.expires_ms;
     let idle_ms = cookie.given_ms.saturating_add(idle_timeout(&state).as_millis() as u64);
     Some((idle_ms.min(expires_ms).saturating_sub(now_ms()), idle_ms < expires_ms))
@@ -52,7 +53,8 @@ pub(super) async fn by_cookie(
 }
 
 async fn identify(admin: &Admin, request: &HttpRequest, opened: Opened, csrf_token: &[u8]) -> Result<Caller, ApiError> {
-    let (cookie, now_ms) = (opened.cookie, now_ms());
+    let cookie = opened.cookie;
+    let now_ms = now_ms();
     let mut state = admin.view().state;
     if !state.administrators.login_sessions().contains(&cookie.id) && cookie.is_fresh(now_ms) {
         state = admin.fresh_view().await?.state;

@@ -183,7 +183,8 @@ impl Journal {
         for reader in self.readers.values_mut() {
             while !reader.waiting.is_empty() && (are_all_due || reader.is_due(now)) {
                 rows.push(reader.waiting.remove(0));
-                (reader.counted_rows, reader.last_row) = ((reader.recent_rows(now) + 1).min(COUNTED_ROWS_MAX), now);
+                reader.counted_rows = (reader.recent_rows(now) + 1).min(COUNTED_ROWS_MAX);
+                reader.last_row = now;
             }
         }
         rows
@@ -208,7 +209,8 @@ mod tests {
 
     #[test]
     fn a_repeated_read_is_recorded_once_an_hour_for_each_login() {
-        let (mut journal, start) = (Journal::default(), Instant::now());
+        let mut journal = Journal::default();
+        let start = Instant::now();
         let mut note = |credential, after_s| {
             journal.note(login("ada", credential), &event(7), start + Duration::from_secs(after_s))
         };
@@ -218,7 +220,9 @@ mod tests {
 
     #[test]
     fn a_reader_who_never_stops_gets_few_rows_that_name_every_read_and_delays_nobody_else() {
-        let (mut journal, start, mut subjects) = (Journal::default(), Instant::now(), Vec::new());
+        let mut journal = Journal::default();
+        let start = Instant::now();
+        let mut subjects = Vec::new();
         let day = 86_400;
         for second in 0..day {
             let now = start + Duration::from_secs(second);
@@ -241,7 +245,8 @@ mod tests {
 
     #[test]
     fn the_waiting_reads_are_bounded_and_the_row_says_so() {
-        let (mut journal, now) = (Journal::default(), Instant::now());
+        let mut journal = Journal::default();
+        let now = Instant::now();
         for id in 0..5000 {
             journal.note(login("eve", "password"), &event(id), now);
             journal.note(login("eve", &format!("token {id}")), &event(1), now);

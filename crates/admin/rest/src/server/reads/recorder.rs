@@ -97,16 +97,19 @@ impl ReadRecorder {
 
     /// Repeats a proposal whose outcome is unknown, because a second row is better than none.
     async fn write(&self, row: &Row) {
-        let (operation, Login { who, remote, credential }) = (AuditRecord::READ.to_owned(), &row.login);
+        let operation = AuditRecord::READ.to_owned();
+        let Login { who, remote, credential } = &row.login;
         // The row's own time is that of its entry in the log, which can be much later.
-        let (now, clock_ms) = (Instant::now(), now_ms());
+        let now = Instant::now();
+        let clock_ms = now_ms();
         let [first, last] = row.times.map(|at| from_ms(clock_ms.saturating_sub((now - at).as_millis() as u64)));
         let [first, last] = [first, last].map(|time| format!("{time:.0}"));
         let after =
             Some(if first == last { format!("read at {first}") } else { format!("read from {first} to {last}") });
         let read = Command::Audit(RecordOperation { operation, subject: row.subject(), before: None, after });
         loop {
-            let (origin, command) = (Origin { who: who.clone(), remote: remote.clone() }, EncodedCommand::new(&read));
+            let origin = Origin { who: who.clone(), remote: remote.clone() };
+            let command = EncodedCommand::new(&read);
             match self
                 .log
                 .propose(Command::Attributed { origin, credential: credential.clone(), command, now_ms: now_ms() })

@@ -42,7 +42,8 @@ pub async fn fetch_over_sftp(
         answered,
     });
     let settings = SiteSettings::default();
-    let (reads, listing_requests) = (ReadWindow::new(&channel, &settings), entries::requests_max(&settings));
+    let reads = ReadWindow::new(&channel, &settings);
+    let listing_requests = entries::requests_max(&settings);
     let client = SftpClient { channel, base: String::new(), host_key: String::new(), reads, listing_requests };
     let entries = client.entries("in").await?;
     let names = entries.files.into_iter().map(|file| file.path).chain(entries.folders).collect();

@@ -34,7 +34,8 @@ struct As2Sending<'a> {
 impl StepRun<'_> {
     /// Also true while an earlier attempt's message is in doubt, even if the step now names an ordinary site.
     pub(super) fn sends_as2(&self, step: &SendStep) -> bool {
-        let (state, event) = (self.state(), self.work.event.id);
+        let state = self.state();
+        let event = self.work.event.id;
         let deliveries = state.runs.deliveries(event, self.index);
         let mut in_doubt = deliveries.in_doubt();
         flotilla_routes::is_as2_partner(&state, &step.site)
@@ -70,7 +71,8 @@ impl StepRun<'_> {
 
     /// After a change of the settings, keys and certificates are parsed again.
     async fn as2_partner(&self, name: &str) -> Result<Arc<As2Partner>, StepFailure> {
-        let (services, name) = (Arc::clone(&self.steps.services), name.to_owned());
+        let services = Arc::clone(&self.steps.services);
+        let name = name.to_owned();
         self.steps.cpu.run(move || services.as2_partner(&name)).await.map_err(StepFailure::permanent)
     }
 
@@ -166,7 +168,9 @@ impl As2Sending<'_> {
     }
 
     fn next(&self, position: u32) -> As2Next {
-        let (state, event, step) = (self.run.state(), self.run.work.event.id, self.run.index);
+        let state = self.run.state();
+        let event = self.run.work.event.id;
+        let step = self.run.index;
         let message = state.as2.open_dispatch(event, step, position);
         let is_current = message.is_some_and(|(_, As2Dispatch { sealed, .. })| {
             sealed.partner.as_str() == self.site
@@ -185,7 +189,9 @@ impl As2Sending<'_> {
 
     /// Decides how the attempt ends. A failure is reported only after all awaited receipts have arrived.
     fn conclude(&self) -> Report {
-        let (mut failure, mut is_unfinished, mut awaited) = (None, false, Vec::new());
+        let mut failure = None;
+        let mut is_unfinished = false;
+        let mut awaited = Vec::new();
         for position in 0..self.names.len() as u32 {
             let name = &self.names[position as usize];
             match self.next(position) {
@@ -218,7 +224,8 @@ impl As2Sending<'_> {
 
     /// Describes the last delivered message, and names the warnings of all others.
     fn proof(&self) -> String {
-        let (state, own) = (self.run.state(), (self.run.work.event.id, self.run.index));
+        let state = self.run.state();
+        let own = (self.run.work.event.id, self.run.index);
         let transfers: BTreeSet<_> = self.run.files.iter().map(|one| one.file.transfer).collect();
         let rows = transfers.into_iter().flat_map(|transfer| state.as2.dispatches(transfer)).map(|(_, row)| row);
         let rows = rows.filter(|row| (row.delivery.event(), row.delivery.step()) == own);

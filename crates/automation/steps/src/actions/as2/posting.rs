@@ -67,7 +67,8 @@ impl<'a> Poster<'a> {
         if partner.urls.is_empty() {
             return Err(StepFailure::permanent(format!("the AS2 partner {} has no URL to send to", partner.name)));
         }
-        let (services, settings) = (&run.steps.services, &partner.settings);
+        let services = &run.steps.services;
+        let settings = &partner.settings;
         let payload = if settings.skip_encryption { Payload::Readable } else { Payload::Encrypted };
         let clients = partner.urls.iter().map(|url| services.as2_client(&partner, url, &settings.edges, payload));
         let clients = clients.collect::<Result<_, _>>().map_err(StepFailure::permanent)?;
@@ -130,7 +131,9 @@ impl<'a> Poster<'a> {
         envelope: &As2Envelope,
         receipt: Option<&ReceiptRequest>,
     ) -> Result<(StatusCode, Document), PostFailure> {
-        let (mut reasons, mut is_retryable, mut is_down) = (Vec::new(), false, true);
+        let mut reasons = Vec::new();
+        let mut is_retryable = false;
+        let mut is_down = true;
         for client in &self.clients {
             match self.exchange(client, headers, envelope, receipt).await {
                 Err(failure) if !failure.is_in_doubt => {
@@ -191,7 +194,8 @@ impl<'a> Poster<'a> {
         let receipt = if document.body.is_empty() || request.is_none() {
             Err("the response has no receipt".into())
         } else {
-            let (partner, sealed) = (Arc::clone(&self.partner), sealed.clone());
+            let partner = Arc::clone(&self.partner);
+            let sealed = sealed.clone();
             self.run.steps.cpu.run(move || partner.answer_in(&document, &sealed, now_ms())).await
         };
         match (receipt, refusal, request) {

@@ -53,8 +53,8 @@ fn protection(sealing: &Sealing<'_>) -> String {
     let signed = sealing.signing.as_ref().map(|signing| format!("signed with {}", signing.digest));
     let encrypted = sealing.encryption.as_ref().map(|encryption| format!("encrypted with {}", encryption.cipher));
     let compressed = if sealing.compression.is_some() { ", compressed" } else { "" };
-    let (signed, encrypted) =
-        (signed.as_deref().unwrap_or("not signed"), encrypted.as_deref().unwrap_or("not encrypted"));
+    let signed = signed.as_deref().unwrap_or("not signed");
+    let encrypted = encrypted.as_deref().unwrap_or("not encrypted");
     format!("{signed}, {encrypted}{compressed}")
 }
 
@@ -91,7 +91,8 @@ fn start(
 /// The message's body. Each chunk is sealed on a compute thread, and `sealed` is set after the last one.
 fn body_of(file: Chunks, sealer: Sealer, cpu: CpuPool, sealed: Arc<OnceLock<Sealed>>) -> Chunks {
     let pieces = stream::try_unfold(Some((file, sealer)), move |rest| {
-        let (cpu, sealed) = (cpu.clone(), Arc::clone(&sealed));
+        let cpu = cpu.clone();
+        let sealed = Arc::clone(&sealed);
         async move {
             let Some((mut file, sealer)) = rest else { return io::Result::Ok(None) };
             let chunk = file.try_next().await?;
@@ -125,7 +126,8 @@ impl StepRun<'_> {
         id: As2DispatchId,
         file_name: &str,
     ) -> Result<(Sealer, String), StepFailure> {
-        let (own, file_name) = (Arc::clone(partner), file_name.to_owned());
+        let own = Arc::clone(partner);
+        let file_name = file_name.to_owned();
         let started = self.steps.cpu.run(move || start(&own, id, &file_name, now_ms())).await;
         if started.is_err() {
             self.steps.services.note(partner.name.as_str(), &started);

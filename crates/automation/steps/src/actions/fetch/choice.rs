@@ -109,12 +109,14 @@ impl Choice<'_> {
         for folder in spellings.into_iter().filter(|folder| Some(*folder) != self.archive) {
             tally.note(folder, "it differs from the folder in `move_to` only in case");
         }
-        let (mut chosen, disposes) = (Vec::new(), self.step.deletes || self.step.move_to.is_some());
+        let mut chosen = Vec::new();
+        let disposes = self.step.deletes || self.step.move_to.is_some();
         for file in listing.files.iter().filter(|file| self.is_wanted(&file.path, false)) {
             if self.reason_to_ignore(listing, &file.path).is_some() {
                 continue;
             }
-            let ((folder, name), is_stored) = (split(&file.path), self.known.stored(file).is_some());
+            let (folder, name) = split(&file.path);
+            let is_stored = self.known.stored(file).is_some();
             let marker = self.step.marker.as_deref().map(|pattern| format!("{folder}{}", Marker(pattern).of(name)));
             let present = marker.clone().filter(|marker| listing.find(marker).is_some());
             if self.temporary.contain(name) {

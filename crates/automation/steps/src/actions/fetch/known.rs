@@ -159,7 +159,8 @@ impl FetchedFiles {
 
     /// The row changes that result from a listing, split so that each batch fits into one command.
     pub(super) fn news(&self, listing: &Listing) -> Vec<RunChange> {
-        let (there, now_ms) = (listing.files.iter().map(|file| hash(&file.path)).collect::<BTreeSet<_>>(), now_ms());
+        let there = listing.files.iter().map(|file| hash(&file.path)).collect::<BTreeSet<_>>();
+        let now_ms = now_ms();
         // Files in a folder that is not listed still exist, and must not be fetched again later.
         let is_complete = !listing.left_out.iter().any(|entry| entry.is_folder)
             && listing.skipped_folders.values().all(|mark| matches!(mark, EntryMark::System | EntryMark::Archive));

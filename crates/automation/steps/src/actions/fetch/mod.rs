@@ -225,7 +225,8 @@ impl Fetching<'_> {
         while !rest.is_empty() {
             self.run.stop_if_closed(&self.step.site).await?;
             let files = self.pace.lock().begin_round(files_in_flight, rest.iter().map(|one| one.file.length));
-            let (round, started) = (&rest[..files], Instant::now());
+            let round = &rest[..files];
+            let started = Instant::now();
             rest = &rest[files..];
             let taken = self.take_round(session, round, tally).await?;
             self.pace.lock().end_round(started.elapsed());
@@ -290,7 +291,9 @@ impl Fetching<'_> {
 
     /// Also updates the records of known files from the listing.
     async fn choose(&self, listing: Listing, tally: &mut Tally) -> Result<Vec<Chosen>, StepFailure> {
-        let (known, step, mut counted) = (Arc::clone(&self.known), self.step.clone(), std::mem::take(tally));
+        let known = Arc::clone(&self.known);
+        let step = self.step.clone();
+        let mut counted = std::mem::take(tally);
         let exclude = self.exclude.clone();
         let choosing = self.run.computed(move |state, values| {
             let chosen = values.patterns(&step.names).map(|names| {
@@ -340,7 +343,8 @@ impl Fetching<'_> {
 
     /// Fails the step if any files need an operator. If a dead letter of the schedule lists the same files, returns a remark instead.
     async fn report_failures(&self, tally: &Tally, ended: Result<(), StepFailure>) -> Report {
-        let (site, failure) = (&self.step.site, tally.failure());
+        let site = &self.step.site;
+        let failure = tally.failure();
         let failure = match (ended, failure) {
             (Ok(()), None) => {
                 tally.log(site, false);

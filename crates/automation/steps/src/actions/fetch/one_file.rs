@@ -213,7 +213,8 @@ impl Fetching<'_> {
 
     /// Checks as much as possible before the download, because the site may allow only one.
     pub(super) fn target(&self, file: &RemoteFile) -> Result<FilePath, StepFailure> {
-        let (run, account) = (self.run, &self.run.work.event.account);
+        let run = self.run;
+        let account = &self.run.work.event.account;
         let path = self.naming.path_of(&readable(self.below(&file.path)), &run.values(), 0);
         let path = run.spelled(account, path.map_err(StepFailure::permanent)?);
         let state = run.state();
@@ -278,7 +279,9 @@ impl Fetching<'_> {
         seen: Option<RemoteFile>,
         path: FilePath,
     ) -> Result<Downloaded<'f>, Setback> {
-        let (run, started_ms, site_error) = (self.run, now_ms(), Arc::new(OnceLock::new()));
+        let run = self.run;
+        let started_ms = now_ms();
+        let site_error = Arc::new(OnceLock::new());
         let noted = Arc::clone(&site_error);
         let Download { chunks, is_end_assumed } = session.download(file, seen.clone());
         let chunks = chunks.inspect_err(move |error| {
@@ -290,7 +293,8 @@ impl Fetching<'_> {
         let stored = Box::pin(run.store(u64::MAX, gathered_max, chunks.boxed())).await;
         let (blob, stored) = stored
             .map_err(|error| site_error.get().cloned().map_or_else(|| Setback::Step(error.into()), Setback::Site))?;
-        let (ended, is_end_assumed) = (Instant::now(), is_end_assumed.load(Ordering::Relaxed));
+        let ended = Instant::now();
+        let is_end_assumed = is_end_assumed.load(Ordering::Relaxed);
         let after = After::download(session, file, seen.as_ref(), is_end_assumed).await;
         let whereabouts = match after {
             After::Kept => Whereabouts::Kept,

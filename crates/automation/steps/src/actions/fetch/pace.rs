@@ -49,7 +49,8 @@ impl Pace {
             bytes = bytes.saturating_add(self.assumed_bytes.max(*length));
             bytes <= self.bytes_max
         });
-        (self.round_files, self.round_bytes) = (fitting.count().max(1), 0);
+        self.round_files = fitting.count().max(1);
+        self.round_bytes = 0;
         self.round_files
     }
 

@@ -91,7 +91,8 @@ impl Fetching<'_> {
         if downloads.is_empty() {
             return Ok(Vec::new());
         }
-        let (mut novelties, mut commands) = (Vec::new(), Vec::new());
+        let mut novelties = Vec::new();
+        let mut commands = Vec::new();
         let mut new_files = Vec::new();
         for download in downloads {
             let mut novelty = self.compare(session, download).await?;
@@ -120,7 +121,8 @@ impl Fetching<'_> {
         }
         let stores_any = !commands.is_empty();
         let mut answers = self.propose_in_order(commands, self.downloading(tally, downloads)).await?.into_iter();
-        let (mut outcomes, mut dropped) = (Vec::new(), Vec::new());
+        let mut outcomes = Vec::new();
+        let mut dropped = Vec::new();
         for (download, novelty) in downloads.iter().zip(novelties) {
             if matches!(novelty, Novelty::New { .. } | Novelty::RepeatedMessage)
                 && let Some(Err(rejection)) = answers.next()
@@ -157,7 +159,8 @@ impl Fetching<'_> {
     }
 
     async fn compare(&self, session: &Session, download: &Downloaded<'_>) -> Result<Novelty, StepFailure> {
-        let (file, sha256) = (download.file, download.stored.sha256);
+        let file = download.file;
+        let sha256 = download.stored.sha256;
         let version = if matches!(download.after, After::Unproven(_)) { sha256 } else { version_of(file, sha256) };
         let is_variant =
             |row: &FetchedFile| !matches!(download.after, After::Gone) && self.is_stored_variant(file, *row);
@@ -241,7 +244,8 @@ impl Fetching<'_> {
 
     /// Adds a download that the log has accepted to the tally. Returns `None` if the file was not stored.
     fn report(&self, download: &Downloaded<'_>, novelty: &Novelty, tally: &mut Tally) -> Option<Taken> {
-        let (file, path) = (download.file, &download.file.path);
+        let file = download.file;
+        let path = &download.file.path;
         tally.end_download(path);
         let blob = match novelty {
             Novelty::Undecided(why) => {
@@ -357,7 +361,8 @@ async fn may_have_version(session: &Session, file: &RemoteFile, version: Sha256)
 
 /// Splits commands into groups that each fit into a log entry.
 fn entries_of(commands: Vec<Command>) -> Vec<Vec<Command>> {
-    let (mut entries, mut room_bytes) = (Vec::<Vec<Command>>::new(), 0);
+    let mut entries = Vec::<Vec<Command>>::new();
+    let mut room_bytes = 0;
     for command in commands {
         let bytes = command.encoded_bytes();
         match entries.last_mut() {

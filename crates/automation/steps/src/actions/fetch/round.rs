@@ -146,7 +146,8 @@ impl Fetching<'_> {
 
 /// Takes the files at the front that can be stored now.
 fn leading_downloads<'c>(waiting: &mut VecDeque<(&'c Chosen, Ahead<'c>)>) -> (Vec<&'c Chosen>, Vec<Downloaded<'c>>) {
-    let (mut chosen, mut ready) = (Vec::new(), Vec::new());
+    let mut chosen = Vec::new();
+    let mut ready = Vec::new();
     while let Some(next) = waiting.pop_front() {
         match next {
             (one, Ahead::Read(download)) if download.is_fresh() => {

@@ -31,7 +31,9 @@ impl Reasons {
 
     /// Lists as many paths as fit, and counts the rest.
     fn in_words(&self, bytes_max: usize) -> String {
-        let (mut parts, mut bytes, mut unnamed) = (Vec::new(), 0, 0);
+        let mut parts = Vec::new();
+        let mut bytes = 0;
+        let mut unnamed = 0;
         for (reason, paths) in &self.0 {
             let before = bytes;
             bytes += reason.len();

@@ -114,7 +114,8 @@ impl StepRun<'_> {
     }
 
     async fn run_commands(&self, shipment: Shipment<'_>, kept: &mut Option<Session>) -> Report {
-        let (known, site) = (self.deliveries(), &shipment.step.site);
+        let known = self.deliveries();
+        let site = &shipment.step.site;
         let first = shipment.position_of(SendFollowUp::Commands, 0);
         let unknown = |index: u32, cause: String| {
             let path = &shipment.paths[index as usize];
@@ -133,7 +134,8 @@ impl StepRun<'_> {
         if due.is_empty() {
             return Ok(String::new());
         }
-        let (session, mut options) = (self.session_at(site, kept).await?, TransferOptions::default());
+        let session = self.session_at(site, kept).await?;
+        let mut options = TransferOptions::default();
         for (index, commands) in due {
             let record = |state| self.change(RunChange::Deliveries { files: vec![(first + index, state)] });
             options.commands.clone_from(commands);

@@ -66,7 +66,8 @@ impl StepRun<'_> {
 
     /// A retry must see what the last attempt has left and what the partner has fixed. Some servers show that only to a new login.
     fn is_retry(&self) -> bool {
-        let (event, state) = (&self.work.event, self.state());
+        let event = &self.work.event;
+        let state = self.state();
         let transfer = event.file().and_then(|file| state.transfers.get(&file.transfer));
         let reports = transfer.map_or(event.steps(), |transfer| &transfer.steps);
         event.failures + event.lost_leases > 0
@@ -122,7 +123,8 @@ impl StepRun<'_> {
         if !self.is_in_order(site) {
             return Ok(());
         }
-        let (event, site) = (Arc::clone(&self.work.event), site.to_owned());
+        let event = Arc::clone(&self.work.event);
+        let site = site.to_owned();
         match self.computed(move |state, _| Ok(wait_before_send(state, &event, &site, now_ms()))).await? {
             Some(SendWait { reason, delay_ms }) => Err(StepFailure::Waiting { message: reason, delay_ms }),
             None => Ok(()),
@@ -136,7 +138,8 @@ impl StepRun<'_> {
         if SendPlan::is_needless(step, &site) {
             return Ok(SendPlan::default());
         }
-        let (step, paths) = (step.clone(), paths.to_vec());
+        let step = step.clone();
+        let paths = paths.to_vec();
         self.computed(move |_, values| SendPlan::new(&step, &site, values, &paths)).await
     }
 
@@ -215,7 +218,9 @@ impl StepRun<'_> {
     async fn send_rest(&self, shipment: Shipment<'_>) -> Report {
         let Shipment { step, paths, plan, .. } = shipment;
         let turns: Vec<_> = if plan.is_paired { (0..paths.len() as u32).map(Some).collect() } else { vec![None] };
-        let (mut session, mut proof, mut commands) = (None, String::new(), String::new());
+        let mut session = None;
+        let mut proof = String::new();
+        let mut commands = String::new();
         for only in turns {
             let shipment = Shipment { only, ..shipment };
             if let Some(words) = Box::pin(self.send_part(shipment, &mut session)).await? {
@@ -348,7 +353,8 @@ impl Sending<'_> {
     async fn send_all(mut self, mut may_repeat: bool) -> Report {
         let allowed = self.session.deliveries_in_flight(self.shipment.undelivered(self.run).len()).await?;
         let mut files_max = allowed.min(DELIVERIES_MAX);
-        let (mut proof, mut remark) = (Box::pin(self.settle_all()).await?, String::new());
+        let mut proof = Box::pin(self.settle_all()).await?;
+        let mut remark = String::new();
         let undelivered = self.shipment.undelivered(self.run);
         let mut pending = undelivered.as_slice();
         while !pending.is_empty() {
@@ -397,7 +403,8 @@ impl Sending<'_> {
                     (&trigger.path, Some(&trigger.before), length, contents.sha256(), Box::new(contents))
                 }
                 None => {
-                    let (index, file) = (position as usize, &self.run.files[position as usize].file);
+                    let index = position as usize;
+                    let file = &self.run.files[position as usize].file;
                     (&paths[index], plan.before.get(index), file.length, file.sha256.0, Box::new(self.run.source(file)))
                 }
             };

@@ -11,7 +11,9 @@ const FOUND: &str = "found at the site after an interruption";
 impl Sending<'_> {
     /// Succeeds once all files in doubt are delivered. Returns how the last one was verified.
     pub(super) async fn settle_all(&self) -> Report {
-        let (known, mut unsettled, mut proof) = (self.run.deliveries(), Vec::new(), String::new());
+        let known = self.run.deliveries();
+        let mut unsettled = Vec::new();
+        let mut proof = String::new();
         let mut positions: Vec<_> =
             self.shipment.undelivered(self.run).into_iter().map(|(position, _)| position).collect();
         positions.retain(|position| known.state_of(*position) != DeliveryState::NotDelivered);
@@ -44,7 +46,9 @@ impl Sending<'_> {
 
     /// After a failure the delivery stays in doubt, because the earlier attempt's request may still take effect.
     async fn settle(&self, file: &Outgoing, mut finding: CommitOutcome) -> Report {
-        let (session, delivery, source) = (&self.session, &file.delivery, &*file.source);
+        let session = &self.session;
+        let delivery = &file.delivery;
+        let source = &*file.source;
         if finding == CommitOutcome::NotDelivered {
             // The mark is still there, but the gate has to judge by the facts of now.
             let permit = self.mark_in_doubt(std::slice::from_ref(file)).await?;

@@ -18,7 +18,9 @@ const WAVE_BYTES_MAX: u64 = 16 * 1024 * 1024;
 ///
 /// A wave ends before a file that is already delivered. A file that others have overtaken is therefore not overtaken again.
 pub(super) fn wave_length(pending: impl IntoIterator<Item = (u32, u64)>, files_max: usize) -> usize {
-    let (mut files, mut bytes, mut previous) = (0, 0_u64, None);
+    let mut files = 0;
+    let mut bytes = 0_u64;
+    let mut previous = None;
     for (position, length) in pending.into_iter().take(files_max) {
         bytes = bytes.saturating_add(length);
         if previous.is_some_and(|previous| position != previous + 1 || bytes > WAVE_BYTES_MAX) {
@@ -55,7 +57,8 @@ impl Sending<'_> {
             uploads.push(Box::pin(self.stage(file, &journal)));
         }
         // No upload is cancelled when another fails, because only its end shows whether the partner has taken the temporary file.
-        let (mut ready, mut errors) = (Vec::new(), BTreeMap::new());
+        let mut ready = Vec::new();
+        let mut errors = BTreeMap::new();
         for (file, staged) in files.iter().zip(join_all(uploads).await) {
             match staged? {
                 Ok(staged) if errors.is_empty() => ready.push(staged),
@@ -139,8 +142,10 @@ impl Sending<'_> {
         ready: Vec<Staged>,
         failures: &mut Failures,
     ) -> Result<String, StepFailure> {
-        let (files, mut proof) = (&files[..ready.len()], String::new());
-        let (mut states, mut commits) = (Vec::new(), Vec::<(Staged, &dyn Source)>::new());
+        let files = &files[..ready.len()];
+        let mut proof = String::new();
+        let mut states = Vec::new();
+        let mut commits = Vec::<(Staged, &dyn Source)>::new();
         if files.is_empty() {
             return Ok(proof);
         }
@@ -206,7 +211,8 @@ impl Sending<'_> {
     ) -> Result<(), StepFailure> {
         let known = self.run.deliveries();
         let first_failed = upload_errors.keys().chain(failures.keys()).min().copied().unwrap_or(u32::MAX);
-        let (mut positions, mut removals) = (Vec::new(), Vec::new());
+        let mut positions = Vec::new();
+        let mut removals = Vec::new();
         for file in files {
             let is_refused = matches!(failures.get(&file.position), Some(StepFailure::Failed { retryable: false, .. }));
             if (is_refused || file.position > first_failed)

@@ -159,8 +159,8 @@ mod tests {
 
     #[test]
     fn a_program_that_must_not_be_repeated_is_suspended_until_a_later_deadline() {
-        let (mut guarded, order) =
-            (GuardedGroups::default(), |until_ms| Order { group: 7, until_ms, is_repeatable: false });
+        let mut guarded = GuardedGroups::default();
+        let order = |until_ms| Order { group: 7, until_ms, is_repeatable: false };
         assert_eq!((guarded.take(order(100), 0), guarded.overdue(100)), (None, vec![(7, Signal::STOP)]));
         assert_eq!(guarded.take(order(150), 200), None, "the order was delayed");
         assert_eq!(guarded.take(order(300), 200), Some((7, Signal::CONT)));

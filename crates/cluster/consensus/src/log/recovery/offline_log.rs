@@ -53,7 +53,8 @@ fn is_damage(error: &LogError) -> bool {
 fn sound_part(disk: &dyn Disk, needed: u64) -> Result<Index, LogError> {
     let names = disk.list().map_err(LogError::io("list", "the data folder"))?;
     let numbers: Vec<u64> = names.iter().filter_map(|name| segment_number(name)).collect();
-    let (mut best, mut memory) = (Index::new(0), ReadBuffer::default());
+    let mut best = Index::new(0);
+    let mut memory = ReadBuffer::default();
     let mut rest = &numbers[..];
     while !rest.is_empty() {
         let recovered = Recovered {

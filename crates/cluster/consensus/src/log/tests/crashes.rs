@@ -73,7 +73,10 @@ async fn crash_and_purge(seed: u64) -> (usize, usize) {
     seed_randomness(seed);
     let disk = Arc::new(SimDisk::new());
     disk.set_faults(DiskFaults { latency_max: Duration::from_millis(1), ..DiskFaults::default() });
-    let (mut next, mut purged, mut kept_segments, mut torn) = (0, 0, 0, 0);
+    let mut next = 0;
+    let mut purged = 0;
+    let mut kept_segments = 0;
+    let mut torn = 0;
     for round in 1..6 {
         let began_used = newest_began_used(&disk);
         let opened = LogStore::open(Arc::clone(&disk) as Arc<dyn Disk>, SETTINGS);
@@ -121,7 +124,8 @@ fn newest_began_used(disk: &SimDisk) -> bool {
 
 #[tokio::test(start_paused = true)]
 async fn reused_segments_lose_nothing_in_crashes() {
-    let (mut kept_segments, mut torn) = (0, 0);
+    let mut kept_segments = 0;
+    let mut torn = 0;
     for seed in 0..300 {
         let (kept_here, torn_here) = crash_and_purge(seed).await;
         kept_segments += kept_here;

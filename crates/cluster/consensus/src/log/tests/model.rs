@@ -76,7 +76,8 @@ async fn run(actions: Vec<Action>) {
                 if let Some(upto) = model.at(percent) {
                     log.purge(upto).await.unwrap();
                     model.entries.retain(|entry| entry.log_id > upto);
-                    (model.first, model.purged) = (upto.index + 1, Some(upto));
+                    model.first = upto.index + 1;
+                    model.purged = Some(upto);
                 }
             }
             Action::PurgeBeyond(distance) => {
@@ -84,7 +85,8 @@ async fn run(actions: Vec<Action>) {
                 let upto = log_id(model.term, model.end() + distance);
                 log.purge(upto).await.unwrap();
                 model.entries.clear();
-                (model.first, model.purged) = (upto.index + 1, Some(upto));
+                model.first = upto.index + 1;
+                model.purged = Some(upto);
             }
             Action::Reopen => {
                 log.close().await.unwrap();

@@ -73,7 +73,8 @@ async fn the_same_seed_produces_the_same_delays_and_stalls() {
     let draw = async |seed| {
         let network = MemoryNetwork::seeded(seed);
         let (mut near, mut far, _listener) = connected(&network).await;
-        let (delay_min, delay_max) = (milliseconds(5), milliseconds(20));
+        let delay_min = milliseconds(5);
+        let delay_max = milliseconds(20);
         network.set_faults(MemoryFaults { delay_min, delay_max, stalls_per_mille: 200 });
         let mut delays = Vec::new();
         for _ in 0..50 {

@@ -15,7 +15,8 @@ use crate::state::State;
 /// The item that a row has added, changed or removed, and the fingerprint if that was one of its SSH keys.
 fn subject_of(row: &AuditRecord) -> Option<(ConfigurationItem, Option<&str>)> {
     use ConfigurationItem as Item;
-    let (subject, of_account) = (row.subject.as_str(), row.subject.rsplit_once(" of "));
+    let subject = row.subject.as_str();
+    let of_account = row.subject.rsplit_once(" of ");
     let item = match row.operation.split_once('.').filter(|(_, verb)| verb.starts_with("put") || *verb == "remove")?.0 {
         "ssh-key" => return Some((Item::Account(of_account?.1.parse().ok()?), Some(of_account?.0))),
         "account" => Item::Account(subject.parse().ok()?),
@@ -35,7 +36,8 @@ pub(super) fn logged_removals(state: &State) -> BTreeMap<ConfigurationItem, Vec<
     if state.audit.first().is_none_or(|(_, row)| row.at_ms >= recorded_since_ms) {
         return removals;
     }
-    let (mut seen, mut rows_of_file) = (BTreeSet::new(), 0_usize);
+    let mut seen = BTreeSet::new();
+    let mut rows_of_file = 0_usize;
     for row in state.audit.values().rev() {
         let is_of_file = rows_of_file > 0;
         rows_of_file = rows_of_file.saturating_sub(1);

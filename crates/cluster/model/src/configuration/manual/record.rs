@@ -74,7 +74,8 @@ impl ManualChanges {
                 if field.ends_with(ENTRIES) && !formats.has(Feature::StaffPermits) {
                     continue;
                 }
-                let (left, joined) = (old.entries_beyond(new, field), new.entries_beyond(old, field));
+                let left = old.entries_beyond(new, field);
+                let joined = new.entries_beyond(old, field);
                 self.changes
                     .extend(Some(ManualChange { left, joined, ..change(field) }).filter(ManualChange::is_of_set));
             }
@@ -224,7 +225,8 @@ pub fn settlement(
     let mut settled = Vec::new();
     for (item, stated) in items {
         let row = state.configuration.manual_changes.get(&item).cloned().unwrap_or_default();
-        let (seen, old) = (row_digest(&(), &row), fields_of_item(state, &item));
+        let seen = row_digest(&(), &row);
+        let old = fields_of_item(state, &item);
         if changed.contains(&item) {
             let overwrites = Some(overwritten_digests(state, &item, &old, &fields_of_item(after, &item)));
             settled.push(FileItem { item, stated, seen, overwrites, undoes: None });
@@ -252,7 +254,8 @@ pub fn undone_by_request(state: &State, request: u64) -> Vec<String> {
 /// Call this after the commands of a file's batch, which started from `before`. After a rejection, the state must be discarded.
 pub(crate) fn settle_item(state: &mut State, before: &State, settled: &FileItem) -> Result<(), Rejection> {
     let FileItem { item, stated, seen, overwrites, .. } = settled;
-    let (old, new) = (fields_of_item(before, item), fields_of_item(state, item));
+    let old = fields_of_item(before, item);
+    let new = fields_of_item(state, item);
     let planned = overwrites.as_deref().unwrap_or_default();
     if overwritten_digests(before, item, &old, &new).iter().any(|lost| !planned.contains(lost)) {
         let reason = format!("{item} was changed by hand after the file was compared with it: apply the file again");

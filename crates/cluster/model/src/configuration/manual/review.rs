@@ -42,7 +42,8 @@ fn overwrite_of<'a>(change: &'a ManualChange, old: &Fields, new: &Fields) -> Opt
     let moving = |entries: &'a [String], from: &Fields, to: &Fields| -> Vec<&'a String> {
         entries.iter().filter(|entry| !from.has_entry(field, entry) && to.has_entry(field, entry)).collect()
     };
-    let (returning, dropped) = (moving(&change.left, old, new), moving(&change.joined, new, old));
+    let returning = moving(&change.left, old, new);
+    let dropped = moving(&change.joined, new, old);
     let is_overwritten = match field {
         _ if change.is_of_set() => !returning.is_empty() || !dropped.is_empty(),
         _ if change.is_creation() => old.exists() && old != new,
@@ -102,7 +103,8 @@ impl<'a> ManualReview<'a> {
 
     /// The changes by hand of one item that the plan overwrites, emergencies first.
     pub fn of(&self, item: &ConfigurationItem) -> Vec<OverwrittenChange> {
-        let (old, new) = (fields_of_item(self.before, item), fields_of_item(self.after, item));
+        let old = fields_of_item(self.before, item);
+        let new = fields_of_item(self.after, item);
         let changes =
             self.logged.get(item).into_iter().flatten().chain(self.before.configuration.changes_by_hand(item));
         let mut lost: Vec<_> = changes.filter_map(|change| overwrite_of(change, &old, &new)).collect();
@@ -121,7 +123,8 @@ impl<'a> ManualReview<'a> {
         judged.sort_by_key(|(one, emergency)| (emergency.is_none(), one.change.is_creation()));
         let mut named = Vec::new();
         for (one, emergency) in judged {
-            let (field, is_emergency) = (one.change.field.as_str(), emergency.is_some());
+            let field = one.change.field.as_str();
+            let is_emergency = emergency.is_some();
             let is_part =
                 field == GROUP_ORDER || field.ends_with(ENTRIES) || (!is_emergency && key_of(field).is_none());
             let name = field.split('.').next().filter(|_| is_part).unwrap_or(field);
@@ -236,7 +239,8 @@ impl<'a> ManualReview<'a> {
     fn group_lock_out_left(&self, item: &ConfigurationItem, old: &Fields, new: &Fields) -> Option<OverwrittenChange> {
         let ConfigurationItem::Account(account) = item else { return None };
         inherited_changes(self.before, item, old, new).into_iter().rev().find_map(|(group, change)| {
-            let (field, of_group) = (change.field.as_str(), ConfigurationItem::Group(group.clone()));
+            let field = change.field.as_str();
+            let of_group = ConfigurationItem::Group(group.clone());
             let rule = Rule::of(item, field)?;
             let [old, new] = [self.before, self.after].map(|state| fields_in_force(state, account));
             let [was, is] = [self.before, self.after].map(|state| fields_of_item(state, &of_group));

@@ -84,7 +84,8 @@ fn is_within(inner: &Value, outer: &Value) -> bool {
 fn grants_more(from: &Value, to: &Value) -> bool {
     let rules = [from, to].map(|value| serde_json::from_value::<Vec<FolderRights>>(value.clone()).unwrap_or_default());
     let [from, to] = rules.clone().map(|rules| [StoredSetting::Rights(rules)]);
-    let (from, to) = (AccountSettings::own(&from), AccountSettings::own(&to));
+    let from = AccountSettings::own(&from);
+    let to = AccountSettings::own(&to);
     let mut folders = rules.iter().flatten().map(|rule| rule.folder.as_str()).chain([""]);
     folders.any(|folder| Right::ALL.into_iter().any(|right| to.allows(right, folder) && !from.allows(right, folder)))
 }

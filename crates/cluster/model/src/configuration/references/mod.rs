@@ -43,7 +43,8 @@ const BEFORE_CALENDAR: &str = "wd(";
 
 /// The calendars that the placeholders of a text name.
 fn calendars_in(text: &str) -> Vec<&str> {
-    let (mut calendars, mut rest) = (Vec::new(), text);
+    let mut calendars = Vec::new();
+    let mut rest = text;
     while let Some((_, behind)) = rest.split_once('{') {
         if let Some(behind) = behind.strip_prefix('{') {
             rest = behind;

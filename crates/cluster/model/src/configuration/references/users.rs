@@ -154,7 +154,8 @@ pub fn users_of_integration(state: &State, name: &IntegrationName) -> Users {
         }
     }
     for account in state.partners.accounts().mentioning(mention) {
-        let (own, owner) = (crate::AccountSettings::own(&account.settings), &account.name);
+        let own = crate::AccountSettings::own(&account.settings);
+        let owner = &account.name;
         if [own.site(), own.pgp_key()].contains(&Some(name)) {
             users.add(|| format!("it is the site or key of the account {owner}"));
         } else if own.hold_until_scanned() == Some(name) {

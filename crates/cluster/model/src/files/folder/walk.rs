@@ -23,11 +23,13 @@ impl<'a> Walk<'a> {
     /// Starts after a path, which need not exist.
     pub(crate) fn after(top: &'a Folder, after: Option<&str>) -> Self {
         let mut walk = Self { levels: Vec::new(), path: after.unwrap_or_default().to_owned(), depth: 0 };
-        let (mut folder, mut start) = (top, 0);
+        let mut folder = top;
+        let mut start = 0;
         for name in after.into_iter().flat_map(|path| path.split('/')) {
             walk.levels.push((start, folder.iter_from(Bound::Excluded(name.into()))));
             let Some(Entry::Folder(next)) = folder.entries.get(name) else { return walk };
-            (folder, start) = (next, start + name.len() + 1);
+            folder = next;
+            start = start + name.len() + 1;
         }
         walk.levels.push((start, folder.iter_from(Bound::Unbounded)));
         walk

@@ -69,7 +69,8 @@ fn exact_old_command(command: &Command) -> Option<OldCommand> {
             }
         }
         Command::WithContents { ciphertext, ref carried, ref command } => {
-            let (carried, command) = (carried.clone(), command.clone());
+            let carried = carried.clone();
+            let command = command.clone();
             match ciphertext {
                 Some(ciphertext) => OldCommand::WithEncryptedContents { ciphertext, carried, command },
                 None => OldCommand::WithContents { contents: carried?, command },
@@ -92,7 +93,8 @@ fn old_command(command: &Command) -> Option<OldCommand> {
     Some(match *command {
         Command::Partners(PutAccount(ref put)) => {
             let PutAccount { enabled, quota_bytes, quota_files, expected_version, now_ms, .. } = *put;
-            let (name, password_hash) = (put.name.clone(), hash(&put.password));
+            let name = put.name.clone();
+            let password_hash = hash(&put.password);
             let account =
                 OldPutAccount { name, password_hash, enabled, quota_bytes, quota_files, expected_version, now_ms };
             match put.settings.as_slice() {
@@ -114,7 +116,8 @@ fn old_command(command: &Command) -> Option<OldCommand> {
             now_ms,
             ..
         }) => {
-            let (name, password_hash) = (name.clone(), hash(password));
+            let name = name.clone();
+            let password_hash = hash(password);
             match accounts.clone() {
                 Some(accounts) => {
                     OldCommand::PutDelegate { name, password_hash, must_change_password, accounts, now_ms }
@@ -131,7 +134,10 @@ fn old_command(command: &Command) -> Option<OldCommand> {
             expected_version,
             ..
         }) => {
-            let (account, kind, steps, lane) = (account.clone(), kind.clone(), steps.to_old_lossy(), lane.clone());
+            let account = account.clone();
+            let kind = kind.clone();
+            let steps = steps.to_old_lossy();
+            let lane = lane.clone();
             OldCommand::PutKindRoute { account, kind, steps, lane, priority, expected_version }
         }
         Command::Queue(QueueCommand::ChangeEvents { ref events, ref action, now_ms, .. }) => {
@@ -144,7 +150,8 @@ fn old_command(command: &Command) -> Option<OldCommand> {
             now_ms,
             ..
         }) => {
-            let (name, integration) = (name.clone(), integration.to_old_lossy());
+            let name = name.clone();
+            let integration = integration.to_old_lossy();
             OldCommand::PutIntegration { name, integration, expected_version, now_ms }
         }
         Command::Members(AdmitMember(ref admit)) => {
@@ -163,7 +170,8 @@ fn old_command(command: &Command) -> Option<OldCommand> {
 impl OldPutAccount {
     fn with(self, settings: Vec<StoredSetting>) -> PutAccount {
         let Self { name, password_hash, enabled, quota_bytes, quota_files, expected_version, now_ms } = self;
-        let (password, unchanged) = (password_hash.map(Password::from_old), PutAccount::new(name, now_ms));
+        let password = password_hash.map(Password::from_old);
+        let unchanged = PutAccount::new(name, now_ms);
         PutAccount { password, enabled, quota_bytes, quota_files, settings, expected_version, ..unchanged }
     }
 }

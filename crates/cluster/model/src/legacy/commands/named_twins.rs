@@ -38,7 +38,8 @@ impl From<NamedTwin> for Command {
                 PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version }.into()
             }
             NamedTwin::PutDelegate { name, password, must_change_password, accounts, now_ms } => {
-                let (role, accounts) = (Some(AdministratorRole::Delegate), Some(accounts));
+                let role = Some(AdministratorRole::Delegate);
+                let accounts = Some(accounts);
                 PutAdministrator {
                     handles_files: None,
                     name,

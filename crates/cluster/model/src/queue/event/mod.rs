@@ -197,7 +197,10 @@ impl EventRecord {
         state: EventState,
         created_ms: u64,
     ) -> Self {
-        let (next_step, attempt, failures, lost_leases) = (0, 0, 0, 0);
+        let next_step = 0;
+        let attempt = 0;
+        let failures = 0;
+        let lost_leases = 0;
         Self { id, header, subject, options: None, created_ms, next_step, state, attempt, failures, lost_leases }
     }
 

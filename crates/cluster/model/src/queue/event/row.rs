@@ -58,7 +58,9 @@ impl<'a, R> EventRow<'a, R> {
         let Self { id, kind, account, subject, lane, priority, options, origin, created_ms, .. } = self;
         let header = Shared::new(EventHeader { kind, account, lane, priority, origin, route });
         let Self { next_step, state, attempt, failures, lost_leases, .. } = self;
-        let (subject, options, state) = (subject.into_owned(), options.into_owned(), state.into_owned());
+        let subject = subject.into_owned();
+        let options = options.into_owned();
+        let state = state.into_owned();
         EventRecord { id, header, subject, options, created_ms, next_step, state, attempt, failures, lost_leases }
     }
 }

@@ -194,7 +194,8 @@ impl<V: KeyedByEvent> EventTable<V> {
 
     /// Updates a row in place. Returns `None` if it does not exist.
     pub(crate) fn update<R>(&mut self, id: &EventId, change: impl FnOnce(&mut V) -> R) -> Option<R> {
-        let (mut change, mut answer) = (Some(change), None);
+        let mut change = Some(change);
+        let mut answer = None;
         self.update_run(Run::one(*id), |row| answer = change.take().map(|change| change(row)));
         answer
     }
@@ -260,9 +261,11 @@ mod tests {
         /// Compares the table with a plain map, and checks that earlier views stay unchanged.
         #[test]
         fn the_table_behaves_like_a_map(changes in changes(), from in 0..200_u64, length in 0..200_u64) {
-            let (mut table, mut map) = (EventTable::default(), BTreeMap::new());
+            let mut table = EventTable::default();
+            let mut map = BTreeMap::new();
             for (change, value) in changes {
-                let (view, before) = (table.clone(), map.clone());
+                let view = table.clone();
+                let before = map.clone();
                 match change {
                     Change::Extend(run) => {
                         table.extend(run.ids().map(|id| Row(id, value)));

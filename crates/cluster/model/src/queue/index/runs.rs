@@ -73,7 +73,8 @@ impl<K: Ord + Copy> EventSets<K> {
             return;
         };
         self.length -= run.count;
-        let (before, behind) = (run.first.0 - whole.first.0, whole.end().0 - run.end().0);
+        let before = run.first.0 - whole.first.0;
+        let behind = whole.end().0 - run.end().0;
         if before > 0 {
             self.counts.insert((key, whole.first), before);
         } else {
@@ -97,7 +98,8 @@ mod tests {
         /// Compares the runs with a plain set of the same ids.
         #[test]
         fn runs_behave_like_a_set(changes in prop::collection::vec((0..3_u8, 0..40_u64, 1..9_u64, any::<bool>()), 0..60)) {
-            let (mut runs, mut set) = (EventSets::default(), BTreeSet::new());
+            let mut runs = EventSets::default();
+            let mut set = BTreeSet::new();
             for (key, first, count, adds) in changes {
                 let run = Run { first: EventId(first), count };
                 let there = run.ids().filter(|id| set.contains(&(key, *id))).count() as u64;

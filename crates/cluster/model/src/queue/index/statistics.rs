@@ -83,7 +83,8 @@ impl Queue {
     /// Events with the same lane, node and priority are in id order, so the first of each priority is the oldest, apart from retried
     /// events.
     fn oldest_ready_since_ms(&self, lane: LaneId, node: NodeId) -> Option<u64> {
-        let (mut oldest, mut rank) = (None, 0);
+        let mut oldest = None;
+        let mut rank = 0;
         while let Some(((.., found), run)) = self.index.ready.range((lane, node, rank)..=(lane, node, u8::MAX)).next() {
             if let Some(EventState::Ready { since_ms }) = self.events.get(&run.first).map(|event| &event.state) {
                 oldest = Some(oldest.map_or(*since_ms, |oldest: u64| oldest.min(*since_ms)));

@@ -70,7 +70,8 @@ impl Sites<'_> {
 
     /// Whether the old site has released a file that the reserve had in the quarantine, and that is still there.
     pub(super) fn is_released_late(&self, old_row: &Transfer) -> bool {
-        let (old, blob) = (&self.old.state, old_row.blob);
+        let old = &self.old.state;
+        let blob = old_row.blob;
         self.new.files.quarantine().get(&blob).is_some_and(|row| row.since_ms < self.promoted_ms())
             && !old.contents.is_held(blob)
             && (old.contents.has_contents(blob) || self.old.may_have_delivered(old_row.id))

@@ -82,7 +82,8 @@ impl Planner<'_> {
             self.mark_dropped_publication(&mut row, again);
             // These deliveries are restored without their run, so their records alone decide the file's state.
             if is_unfinished && sites.old.awaits_last_deliveries(old_row) && !sites.has_delivery_gone_ahead(old_row) {
-                (row.state, row.failure) = (TransferState::Processed, None);
+                row.state = TransferState::Processed;
+                row.failure = None;
                 for run in old_row.notes.runs.iter().filter(|run| !run.is_over) {
                     row.notes.change(|notes| notes.set_run(run));
                 }

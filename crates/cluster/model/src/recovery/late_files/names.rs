@@ -60,8 +60,10 @@ fn has_folder(state: &State, owner: &AccountName, path: &str) -> bool {
 
 impl<'a> Names<'a> {
     pub(super) fn compare(sites: &Sites<'a>) -> Self {
-        let (old, new) = (&sites.old.state, sites.new);
-        let (mut by_transfer, mut with_files) = (BTreeMap::<_, NameDifference<'a>>::new(), BTreeMap::new());
+        let old = &sites.old.state;
+        let new = sites.new;
+        let mut by_transfer = BTreeMap::<_, NameDifference<'a>>::new();
+        let mut with_files = BTreeMap::new();
         for (owner, path, file) in old.files.iter() {
             if !with_files.contains_key(&file.transfer)
                 || old.transfers.get(&file.transfer).is_some_and(|row| row.account == *owner && row.blob == file.blob)
@@ -161,8 +163,8 @@ impl<'a> Names<'a> {
     /// Whether the new site lacks the name because it never had it, and not because it has since renamed or deleted the file.
     fn is_wanted(&self, sites: &Sites<'a>, difference: &NameDifference<'a>, one: &NamedFile<'a>) -> bool {
         let NamedFile { owner, path, file } = one;
-        let (old_row, new_row) =
-            (sites.old.state.transfers.get(&file.transfer), sites.new.transfers.get(&file.transfer));
+        let old_row = sites.old.state.transfers.get(&file.transfer);
+        let new_row = sites.new.transfers.get(&file.transfer);
         let is_known = new_row.is_some_and(|row| sites.has_had_name(row, owner, path));
         let is_former_name =
             |other: &NamedFile<'a>| other.file.blob == file.blob && (other.owner == *owner || !is_known);
@@ -246,7 +248,8 @@ fn empty_folders_missing_in<'a>(state: &'a State, other: &State) -> Vec<(&'a Acc
 impl Sites<'_> {
     /// The empty folders that the old site has created, renamed or removed, each with its owner and path.
     pub(super) fn folder_effects(&self) -> Vec<(AccountName, FilePath, LateEffect)> {
-        let (old, base) = (&self.old.state, self.old.base.as_ref());
+        let old = &self.old.state;
+        let base = self.old.base.as_ref();
         let mut effects = Vec::new();
         for (owner, path, folder) in empty_folders_missing_in(old, self.new) {
             let seems_late =

@@ -47,8 +47,10 @@ pub(super) fn first_own_transfer(old: &OldSiteState) -> TransferId {
 
 impl<'a> Sites<'a> {
     pub(super) fn new(old: &'a OldSiteState, new: &'a State, former: FormerCluster) -> Self {
-        let (new_runs, named_at_new) = (RunsOfTransfers::of(new), NamedPlaces::since(new, old.promotion.promoted_ms));
-        let (repetitions, unmatched) = (BTreeMap::new(), BTreeSet::new());
+        let new_runs = RunsOfTransfers::of(new);
+        let named_at_new = NamedPlaces::since(new, old.promotion.promoted_ms);
+        let repetitions = BTreeMap::new();
+        let unmatched = BTreeSet::new();
         let judged_twice = old.state.guards.also_judged_by(&new.guards, old.promotion.left_ms, first_own_transfer(old));
         let judged = old.state.guards.judged_since(old.promotion.left_ms);
         let mut sites = Self {
@@ -127,7 +129,8 @@ impl<'a> Sites<'a> {
     /// A file is the same if it has the same Message-ID, is the same version of a remote file, or has the same account, name and bytes. Each
     /// upload to the new site stands for one upload to the old site.
     fn find_repetitions(&self) -> BTreeMap<TransferId, TransferId> {
-        let (old, new) = (&self.old.state, self.new);
+        let old = &self.old.state;
+        let new = self.new;
         let mut uploads: BTreeMap<(&AccountName, Sha256), Vec<&Transfer>> = BTreeMap::new();
         // An upload that still has its temporary name may never be finished.
         let is_temporary = |row: &Transfer| crate::parameters::temporary_names(new).contain(row.path.file_name());
@@ -230,8 +233,8 @@ impl<'a> Sites<'a> {
             let is_holding = self.is_holding(report, event.id);
             report.is_of_delivery() && report.step >= first && report.started_ms >= self.promoted_ms() && !is_holding
         };
-        let (here, there) =
-            (self.new.runs.deliveries(event.id, first), self.old.state.runs.deliveries(event.id, first));
+        let here = self.new.runs.deliveries(event.id, first);
+        let there = self.old.state.runs.deliveries(event.id, first);
         let delivered_there: BTreeSet<u32> = there.delivered().collect();
         row.map_or(event.steps(), |row| &row.steps).iter().any(is_attempt)
             || here.delivered().any(|position| !delivered_there.contains(&position))

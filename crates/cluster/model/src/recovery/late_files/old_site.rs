@@ -114,7 +114,8 @@ impl OldSiteState {
             FeedFact::Transfer { change: TransferChange::Renamed, row } => Some(row.id),
             _ => None,
         });
-        let (finally_named, runs) = (finally_named.collect(), RunsOfTransfers::of(&state));
+        let finally_named = finally_named.collect();
+        let runs = RunsOfTransfers::of(&state);
         let named = NamedPlaces::since(&state, promotion.left_ms + 1);
         Self { state, promotion, is_complete, base, named, runs, finally_named }
     }

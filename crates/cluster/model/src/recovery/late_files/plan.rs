@@ -146,7 +146,9 @@ impl Planner<'_> {
 
     /// The runs that precede their files, so that they reserve them; and those that end after their files are gone.
     fn runs_without_file(&self) -> (Vec<LateItem>, Vec<LateItem>) {
-        let (sites, mut runs, mut ends) = (self.sites, Vec::new(), Vec::new());
+        let sites = self.sites;
+        let mut runs = Vec::new();
+        let mut ends = Vec::new();
         let events = sites.old.state.queue.events().values().chain(sites.new.queue.events().values());
         let events: BTreeMap<_, _> =
             events.filter(|event| event.file().is_none()).map(|event| (event.id, event)).collect();

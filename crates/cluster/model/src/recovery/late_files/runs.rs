@@ -179,7 +179,8 @@ impl<'a> Sites<'a> {
             return "the new site has also received or selected a file of this run, and may have delivered it"
                 .to_owned();
         }
-        let (known, files) = (self.old.state.runs.deliveries(old.id, step), self.old.state.runs.work_files(old));
+        let known = self.old.state.runs.deliveries(old.id, step);
+        let files = self.old.state.runs.work_files(old);
         let first = known.in_doubt().next().and_then(|position| files.get(position as usize));
         let about = first.map(|one| format!("; outcome unknown: {}", one.file.path)).unwrap_or_default();
         format!("the old site was lost while it carried out the step{about}")

@@ -49,9 +49,13 @@ fn is_second_identity(state: &State, holder: &str, second: (&str, &str)) -> bool
 
 #[test]
 fn no_credential_that_one_administrator_has_seen_is_a_second_identity() {
-    let (ada, host, bob) = (("ada", "password"), ("local", LOCAL_CREDENTIAL), ("bob", "password"));
-    let (by_token, by_certificate) = (("bob", "token token1"), ("bob", CERTIFICATE));
-    let (given, own) = (password("bob", "given"), password("bob", "own"));
+    let ada = ("ada", "password");
+    let host = ("local", LOCAL_CREDENTIAL);
+    let bob = ("bob", "password");
+    let by_token = ("bob", "token token1");
+    let by_certificate = ("bob", CERTIFICATE);
+    let given = password("bob", "given");
+    let own = password("bob", "own");
     for (case, earlier, second) in [
         ("a token from a host", vec![(host, token(1, "bob", "local"))], by_token),
         ("a certificate from a host", vec![(host, certificate("bob", "local"))], by_certificate),
@@ -114,7 +118,8 @@ fn two_passwords_from_one_administrator_are_one_person_also_after_an_approval() 
 #[test]
 fn a_token_from_a_host_needs_two_approvers_and_uses_no_grant_of_its_owner() {
     let mut state = guarded_after(&[(("local", LOCAL_CREDENTIAL), token(1, "bob", "local"))]);
-    let (planted, export) = (("bob", "token token1"), operation("secret.export", ""));
+    let planted = ("bob", "token token1");
+    let export = operation("secret.export", "");
     let granted = held(&mut state, "bob", &export);
     approve(&mut state, "cy", granted).unwrap();
     assert_ne!(held_with(&mut state, planted, &export), granted);
@@ -133,9 +138,12 @@ fn a_token_from_a_host_needs_two_approvers_and_uses_no_grant_of_its_owner() {
 fn a_new_name_does_not_make_a_new_person() {
     let renamed = |state: &mut State, new: &str| {
         state.apply(&Command::Administrators(RemoveAdministrator { name: name("ada") })).unwrap();
-        let (password, now_ms) = (Some(Password::Hash("own".to_owned())), CREATED_MS + 5);
+        let password = Some(Password::Hash("own".to_owned()));
+        let now_ms = CREATED_MS + 5;
         for who in [new, "ada"] {
-            let (name, password, role) = (name(who), password.clone(), Some(Admin));
+            let name = name(who);
+            let password = password.clone();
+            let role = Some(Admin);
             state
                 .apply(&Command::Administrators(PutAdministrator {
                     handles_files: None,
@@ -165,7 +173,8 @@ fn a_new_name_does_not_make_a_new_person() {
 #[test]
 fn switching_on_ends_the_unused_join_tokens() {
     let secret_hash = Sha256([9; 32]);
-    let (expires_ms, created_by) = (CREATED_MS + 60_000, "ada".to_owned());
+    let expires_ms = CREATED_MS + 60_000;
+    let created_by = "ada".to_owned();
     let token = Command::Members(CreateJoinToken { secret_hash, expires_ms, created_by, now_ms: CREATED_MS });
     let mut state = guarded_after(&[(("ada", "password"), token)]);
     assert_eq!(state.apply(&crate::common::admit(4, Some(secret_hash))), Err(Rejection::Members(TokenExpired)));

@@ -126,7 +126,8 @@ fn a_lock_out_is_stale_after_another_administrators_change_and_spares_a_later_ac
 fn an_older_request_does_not_undo_an_administrators_password_reset() {
     let reset = |hash: &str| put(|put| put.password = Some(Password::Hash(hash.to_owned())));
     let mut state = with_partner();
-    let (older, newer) = (held(&mut state, "ada", &reset("leaked")), held(&mut state, "ada", &reset("new")));
+    let older = held(&mut state, "ada", &reset("leaked"));
+    let newer = held(&mut state, "ada", &reset("new"));
     passes(&mut state, 1000);
     approve(&mut state, "bob", newer).unwrap();
     assert_eq!(approve(&mut state, "bob", older), refused(ApprovalRefusal::Stale { request: older }));
@@ -193,7 +194,8 @@ fn nothing_that_an_administrator_can_do_prevents_their_lock_out() {
         for command in [temporary, enrol("cy"), api_token(2, "cy", Admin, None)] {
             made(&mut state, "cy", &command);
         }
-        let (fingerprint, previous) = ("new".to_owned(), "old".to_owned());
+        let fingerprint = "new".to_owned();
+        let previous = "old".to_owned();
         state
             .apply(&Command::Trust(RotateSecret { fingerprint, previous, sealed: Sealed(vec![1]), now_ms: CREATED_MS }))
             .unwrap();

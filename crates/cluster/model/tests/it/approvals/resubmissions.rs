@@ -17,7 +17,9 @@ fn a_request_is_stale_if_any_segment_may_have_a_later_version_of_its_transfer() 
             let event = claimed(&mut state, 1, 1)[0];
             ended(&mut state, event, WorkEnd::Done);
         }
-        let (transfer, archived, node) = (TransferId(2), Vec::new(), NodeId(1));
+        let transfer = TransferId(2);
+        let archived = Vec::new();
+        let node = NodeId(1);
         let recorded = Some(Box::new(state.history.unwritten_transfer(transfer).unwrap().clone()));
         let resubmit = Command::Queue(ResubmitTransfer { transfer, archived, recorded, node, now_ms: CREATED_MS });
         let request = held(&mut state, "olga", &resubmit);

@@ -43,7 +43,8 @@ fn put_integration(called: &str, integration: Integration) -> Command {
 }
 
 fn put_route(account: &str, kind: &str, Route { steps, lane, priority, .. }: Route) -> Command {
-    let (account, kind) = (name(account), KindPattern::parse(kind).unwrap());
+    let account = name(account);
+    let kind = KindPattern::parse(kind).unwrap();
     PutKindRoute { account, kind, steps, lane, priority, expected_version: None }.into()
 }
 
@@ -234,7 +235,8 @@ fn cluster_and_keys(state: &State) {
     let parameter =
         |node, value| ParameterChange { name: "Files.replicas".to_owned(), node, value, expected_version: None };
     Sample::changed(state, json!("1")).check(|value| {
-        let (name, changed_by) = ("Files.replicas".to_owned(), String::new());
+        let name = "Files.replicas".to_owned();
+        let changed_by = String::new();
         Command::set_parameter(ParameterChange { name, node: None, value, expected_version: None }, changed_by, now_ms)
     });
     Sample::changed(state, json!(["1", "2"])).check(|(all, own)| {
@@ -289,7 +291,8 @@ fn every_field_of_every_subject_is_in_the_row() {
 #[test]
 fn every_command_of_a_user_has_a_description() {
     use Command as C;
-    let (state, mut described) = (cluster(), 0);
+    let state = cluster();
+    let mut described = 0;
     for command in crate::golden::samples().into_values() {
         // These write the rows of other commands or operations.
         let is_indirect = matches!(

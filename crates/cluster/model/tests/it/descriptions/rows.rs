@@ -29,7 +29,8 @@ fn sentences(state: &mut State, command: &Command) -> Vec<String> {
 }
 
 fn read(state: &mut State) -> AuditRecord {
-    let (operation, subject) = (AuditRecord::READ.to_owned(), "the data of event 1".to_owned());
+    let operation = AuditRecord::READ.to_owned();
+    let subject = "the data of event 1".to_owned();
     row_of(state, &Command::Audit(RecordOperation { operation, subject, before: None, after: None }))
 }
 

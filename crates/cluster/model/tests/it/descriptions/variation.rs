@@ -110,7 +110,8 @@ impl<'a> Sample<'a> {
         make: &impl Fn(T) -> Command,
     ) {
         let accepted = |(other, text): (Value, String)| {
-            let (mut json, mut state) = (self.json.clone(), state.clone());
+            let mut json = self.json.clone();
+            let mut state = state.clone();
             *json.pointer_mut(pointer).unwrap() = other;
             state.apply(&attributed("password", &make(serde_json::from_value(json).ok()?))).ok()?;
             Some((state.audit.last()?.1.clone(), text))

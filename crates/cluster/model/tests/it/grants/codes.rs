@@ -20,7 +20,8 @@ fn enter_code(code: u8, session: u128) -> Command {
 #[test]
 fn rule_6_a_code_lasts_ten_minutes_and_five_tries_and_a_link_gets_five_an_hour() {
     let (mut state, link) = crate::links::state_and_link();
-    let (id, expired) = (mailed(&mut state, &link, 1), Err(Rejection::Grants(CodeExpired)));
+    let id = mailed(&mut state, &link, 1);
+    let expired = Err(Rejection::Grants(CodeExpired));
     assert_eq!(state.apply(&enter(1, 1)), expired);
     mail_code(&mut state, id, 11);
     for (tries_left, wrong) in (0..5).rev().zip([enter(1, 1)].into_iter().chain(vec![enter_code(99, 1); 4])) {

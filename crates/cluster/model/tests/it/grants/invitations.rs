@@ -43,7 +43,8 @@ fn rule_12_four_eyes_covers_the_contact_the_invitation_and_the_way_of_the_mail()
         other => panic!("{command:?}: {other:?}"),
     };
     let approve = |state: &mut State, request: u64| {
-        let (origin, credential) = (Origin { who: "bob".to_owned(), remote: String::new() }, "password".to_owned());
+        let origin = Origin { who: "bob".to_owned(), remote: String::new() };
+        let credential = "password".to_owned();
         let command = EncodedCommand::new(&Command::ChangeApprovals(ApprovalChange::Approve { request }));
         state.apply(&Command::Attributed { origin, credential, command, now_ms: CREATED_MS })
     };
@@ -82,14 +83,16 @@ fn rule_13_a_restored_backup_revives_no_grant() {
 #[test]
 fn a_guests_openpgp_key_replaces_no_key_and_passes_no_four_eyes() {
     let give_key = |state: &mut State, secret: u8, fingerprint: &str| {
-        let (id, session) = (entered(state, &invite("a"), secret), u128::from(secret));
+        let id = entered(state, &invite("a"), secret);
+        let session = u128::from(secret);
         assert_eq!(state.apply(&give(id, session, pgp_key(fingerprint))), CLOSED, "not before the invitation is used");
         apply(state, [give(id, session, password(fingerprint)), give(id, session, pgp_key(fingerprint))]);
         assert_eq!(state.apply(&give(id, session, pgp_key("FF"))), CLOSED, "only one key");
         assert!(state.integrations.contains(&name(&format!("a-{}", fingerprint.to_lowercase()))));
         state.settings_of(&name("a")).pgp_key().map(ToString::to_string)
     };
-    let (mut state, mut guarded) = (cluster(), cluster());
+    let mut state = cluster();
+    let mut guarded = cluster();
     assert_eq!(give_key(&mut state, 1, "AA").as_deref(), Some("a-aa"));
     assert_eq!(give_key(&mut state, 2, "BB").as_deref(), Some("a-aa"));
     guard(&mut guarded, ChangeKind::Keys);
@@ -99,7 +102,8 @@ fn a_guests_openpgp_key_replaces_no_key_and_passes_no_four_eyes() {
 #[test]
 fn a_test_file_starts_no_route_and_is_deleted_with_the_invitation() {
     let mut state = cluster();
-    let (id, file) = (entered(&mut state, &invite("a"), 1), "in/connection.flotilla-test");
+    let id = entered(&mut state, &invite("a"), 1);
+    let file = "in/connection.flotilla-test";
     let outcome = state.apply(&stored("a", file, 1, 1));
     assert!(matches!(outcome, Ok(Outcome::FileStored { event: None, .. })), "{outcome:?}");
     assert_eq!(state.grants.get(&id).unwrap().invitation().unwrap().test_file.as_ref().unwrap().path, path(file));

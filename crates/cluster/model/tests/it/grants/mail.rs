@@ -39,7 +39,8 @@ fn rule_6_mails_are_limited_by_recipient_and_by_sender() {
 
 #[test]
 fn a_mail_with_a_key_is_sent_once_and_no_account_can_read_it() {
-    let (mut state, mail) = (cluster(), samples().remove(0));
+    let mut state = cluster();
+    let mail = samples().remove(0);
     apply(&mut state, [mail.clone(), mail.clone()]);
     assert!(mails(&state).len() == 1 && state.grants.has_mailed("k"));
     let sender = state.queue.events().values().last().unwrap().account.to_string();

@@ -25,7 +25,8 @@ const DAY_MS: u64 = 86_400_000;
 pub(crate) const CLOSED: Result<Outcome, Rejection> = Err(Rejection::Grants(GrantClosed));
 
 pub(crate) fn samples() -> Vec<Command> {
-    let (text, now_ms) = (|text: &str| text.to_owned(), CREATED_MS);
+    let text = |text: &str| text.to_owned();
+    let now_ms = CREATED_MS;
     vec![
         SendMail { key: text("k"), to: text("a@b"), subject: text("s"), body: text("b"), now_ms }.into(),
         invite("a"),
@@ -91,7 +92,9 @@ fn cluster() -> State {
 }
 
 fn invite(login: &str) -> Command {
-    let (account, login, by) = (name(login), name(login), "ada".to_owned());
+    let account = name(login);
+    let login = name(login);
+    let by = "ada".to_owned();
     Invite { account, login, language: String::new(), lifetime_ms: DAY_MS, by, now_ms: CREATED_MS }.into()
 }
 

@@ -5,7 +5,8 @@ use super::*;
 #[test]
 fn rule_12_a_reset_keeps_the_second_factor_ends_sessions_and_other_resets_and_tells_the_contacts() {
     let mut state = cluster();
-    let (login, secret) = (name::<AccountName>("erp@a"), Sealed(vec![1]));
+    let login = name::<AccountName>("erp@a");
+    let secret = Sealed(vec![1]);
     let put = PutAccount {
         login: Some(LoginOf { account: name("a"), kind: LoginKind::Person }),
         password: Some(Password::Hash("old".to_owned())),

@@ -28,7 +28,8 @@ fn a_message_id_and_a_fetched_version_bring_their_file_once() {
     let Command::As2(As2Command::StoreAs2Message(mut message)) = crate::as2_inbox::samples()[0].clone() else {
         unreachable!()
     };
-    (message.file.file.blob, message.file.file.holders) = (BlobId(71), vec![RESERVE]);
+    message.file.file.blob = BlobId(71);
+    message.file.file.holders = vec![RESERVE];
     let repeated = Command::As2(As2Command::StoreAs2Message(message));
     assert_eq!(sites.new.apply(&repeated), Err(Rejection::ConditionFailed));
     assert_eq!(sites.new.runs.fetched_from(Sha256([1; 32])).map(|(_, row)| row.blob).collect::<Vec<_>>(), [BlobId(4)]);
@@ -69,8 +70,10 @@ fn a_published_file_appears_once_even_if_both_sites_published_it() {
             let event = claimed_past_gate(state, node);
             let attempt = state.queue.events().get(&event).unwrap().attempt;
             let now_ms = state.clock_ms();
-            let (node, session, target_account, target_path) =
-                (NodeId(node), SessionId(node), name("b"), path("in/pay"));
+            let session = SessionId(node);
+            let node = NodeId(node);
+            let target_account = name("b");
+            let target_path = path("in/pay");
             let publish = PublishFile { event, attempt, node, session, target_account, target_path, now_ms };
             apply(state, [Command::Runs(PublishFile(publish))]);
             ended(state, event, WorkEnd::Done);

@@ -9,8 +9,8 @@ fn a_late_release_from_the_quarantine_is_named_until_it_is_repeated() {
     let event = arrives(&mut state, "pay", 1);
     change(&mut state, event, refused(1));
     ended(&mut state, event, failed());
-    let (mut sites, release) =
-        (Sites::parting_at(state, &[]), Command::Files(EndQuarantine { blob: BlobId(1), releases: true }));
+    let mut sites = Sites::parting_at(state, &[]);
+    let release = Command::Files(EndQuarantine { blob: BlobId(1), releases: true });
     apply(&mut sites.old, [release.clone()]);
     assert_eq!(sites.restore().omitted, ["pay"]);
     apply(&mut sites.new, [release]);

@@ -64,14 +64,16 @@ fn upload(state: &mut State, account: &str, file: &str, blob: u128, bytes: u128)
     let Command::Files(StoreFile(StoreFile { file: like, .. })) = stored(account, file, bytes, 1) else {
         unreachable!()
     };
-    let (holders, now_ms) = (state.servers().to_vec(), state.clock_ms());
+    let holders = state.servers().to_vec();
+    let now_ms = state.clock_ms();
     let node = holders[0];
     apply(state, [Command::from(FileStored { blob: BlobId(blob), holders, node, now_ms, ..like })]);
 }
 
 /// Renames a file or folder of `account`, and records that as the protocol servers do.
 fn rename(state: &mut State, account: &str, from: &str, to: &str) {
-    let (account, now_ms): (AccountName, _) = (name(account), state.clock_ms());
+    let account: AccountName = name(account);
+    let now_ms = state.clock_ms();
     let row = Activity {
         account: account.clone(),
         kind: ActivityKind::Rename,
@@ -141,7 +143,9 @@ impl Sites {
     fn parting_at(state: State, absent: &[u128]) -> Self {
         let mut base = with_reserve(state);
         passes(&mut base, 5000);
-        let (mut old, mut new, mut site) = (base.clone(), base.clone(), site(&base, true, absent));
+        let mut old = base.clone();
+        let mut new = base.clone();
+        let mut site = site(&base, true, absent);
         site.notice.promotion.promoted_ms += 60_000;
         site.waivers.trusts_guards = true;
         new.promote(&site).unwrap();

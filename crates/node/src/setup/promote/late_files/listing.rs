@@ -146,9 +146,11 @@ impl LateFilesOptions {
 }
 
 fn listed(old: &OldSiteState, options: &LateFilesOptions) -> Vec<LateFile> {
-    let (state, promotion) = (&old.state, &old.promotion);
+    let state = &old.state;
+    let promotion = &old.promotion;
     let state_of = |transfer: TransferId| state.transfers.get(&transfer).map(|row| row.standing().state.name());
-    let (mut items, mut in_accounts) = (Vec::new(), BTreeSet::new());
+    let mut items = Vec::new();
+    let mut in_accounts = BTreeSet::new();
     for (account, path, file) in state.files.iter() {
         let is_changed = old.has_late_name(account, &path, file)
             || state.transfers.get(&file.transfer).is_some_and(|row| old.has_late_record(row));
@@ -176,10 +178,8 @@ fn listed(old: &OldSiteState, options: &LateFilesOptions) -> Vec<LateFile> {
     }
     let has_file = |row: &Transfer| row.state != TransferState::Failed && !row.is_run();
     for row in state.transfers.values().filter(|row| has_file(row) && !in_accounts.contains(&row.blob)) {
-        let (late, has_contents) = (
-            lateness(promotion, row.id, row.stored_ms, old.has_late_record(row)),
-            state.contents.has_contents(row.blob),
-        );
+        let late = lateness(promotion, row.id, row.stored_ms, old.has_late_record(row));
+        let has_contents = state.contents.has_contents(row.blob);
         let Some(reason) = options.reason(late, format_args!("{}/{}", row.account, row.path), has_contents) else {
             continue;
         };
@@ -245,7 +245,8 @@ mod tests {
 
     #[test]
     fn files_that_are_not_late_are_listed_on_request() {
-        let (late, received) = (Some(Lateness::Unknown), Some(Lateness::Received));
+        let late = Some(Lateness::Unknown);
+        let received = Some(Lateness::Received);
         for (lists_all, name, lateness, has_contents, expected) in [
             (false, None, None, true, None),
             (false, None, late, false, late),

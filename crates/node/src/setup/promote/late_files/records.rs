@@ -7,7 +7,8 @@ use super::OldFolders;
 use super::contents::OldContents;
 
 fn records_of(folders: &OldFolders, contents: &OldContents, segment: &Segment) -> anyhow::Result<Vec<Record>> {
-    let (store, mut bytes) = (MemoryStore::default(), Vec::new());
+    let store = MemoryStore::default();
+    let mut bytes = Vec::new();
     contents.copy(segment.contents, &mut bytes)?;
     store.insert(segment.contents, bytes);
     let reader = SegmentReader::open(&store, &folders.state, segment)?;
@@ -17,7 +18,9 @@ fn records_of(folders: &OldFolders, contents: &OldContents, segment: &Segment) -
 /// The old site's state, with these transfers in its log again. A segment that cannot be read must not stop the restore of the files, and
 /// the report says that the log lacks transfers. This call blocks.
 pub(super) fn with_late_transfers(folders: &OldFolders, promotion: &Promotion) -> State {
-    let (mut state, history, known) = (folders.state.clone(), &folders.state.history, promotion.last_transfer);
+    let mut state = folders.state.clone();
+    let history = &folders.state.history;
+    let known = promotion.last_transfer;
     // The first version of a transfer that is offered stays, so the newest comes first.
     let mut recall = |record: &Record| match record {
         Record::Transfer(row) if row.is_needed_after(promotion) && !history.is_erased(record) => {

@@ -388,7 +388,8 @@ impl Restore<'_> {
 
     /// Returns the reason if the old folders cannot supply the contents.
     async fn upload(&self, id: BlobId, length: u64, sha256: Sha256) -> Result<Option<String>, ClientError> {
-        let (contents, (sender, mut receiver)) = (Arc::clone(&self.contents), mpsc::channel(2));
+        let contents = Arc::clone(&self.contents);
+        let (sender, mut receiver) = mpsc::channel(2);
         let reading = tokio::task::spawn_blocking(move || {
             let failure = contents.copy(id, &mut PieceWriter(&sender)).err().filter(|_| !sender.is_closed());
             failure.map(|error| format!("its contents cannot be read: {error:#}"))
@@ -407,7 +408,8 @@ impl Restore<'_> {
 
 /// Divides the changes among commands, in order.
 fn batches(changes: Vec<&LateChange>) -> Vec<Vec<&LateChange>> {
-    let (mut batches, mut bytes) = (Vec::<Vec<&LateChange>>::new(), 0);
+    let mut batches = Vec::<Vec<&LateChange>>::new();
+    let mut bytes = 0;
     for change in changes {
         let size = change.encoded_bytes();
         match batches.last_mut().filter(|batch| batch.len() < LATE_CHANGES_MAX && bytes + size <= LateChange::BYTES_MAX)

@@ -57,7 +57,9 @@ impl Upload {
 
     /// Whether another client has begun to replace the file, and could later resume on top of an edit.
     fn is_being_replaced(&self) -> Result<bool, Problem> {
-        let (state, account, path) = (self.partner.partners.state(), self.permit.account(), self.permit.target()?);
+        let state = self.partner.partners.state();
+        let account = self.permit.account();
+        let path = self.permit.target()?;
         Ok(state.shown_part(account, path.as_str()).is_some() || uploads::is_being_replaced(&state, account, path))
     }
 
@@ -89,7 +91,8 @@ impl Upload {
     /// Handles a client disconnect. Returns the offset from which the client can resume. An append or a superseded attempt leaves nothing
     /// to resume.
     pub async fn break_off(&mut self, received: Option<Received>) -> Result<Option<u64>, Problem> {
-        let (partner, came) = (self.partner.clone(), self.live_attributes().attributes().length);
+        let partner = self.partner.clone();
+        let came = self.live_attributes().attributes().length;
         let kept = match received {
             Some(received) => self.keep(received, false).await?,
             None => self.paused.as_ref().filter(|_| self.scratch_row().is_none()).map(|(_, part)| part.parts_bytes()),
@@ -103,8 +106,10 @@ impl Upload {
     /// Records the run as the attempt's part, replacing its earlier ones. If there is no current attempt and the client `continues`, the
     /// run goes into a hidden row. Returns the length of the part if it is visible.
     async fn keep(&mut self, mut received: Received, continues: bool) -> Result<Option<u64>, Problem> {
-        let (permit, length) = (self.permit.clone(), received.length());
-        let (partners, account) = (&permit.caller().partners, permit.account());
+        let permit = self.permit.clone();
+        let length = received.length();
+        let partners = &permit.caller().partners;
+        let account = permit.account();
         // A node that lost its link to this one may already have filled this blob's row.
         let is_filled =
             partners.state().uploads.upload(account, UploadId(self.blob.0)).is_some_and(|row| !row.parts.is_empty());
@@ -123,7 +128,8 @@ impl Upload {
         }
         if !is_shown {
             id = UploadId(new_id());
-            let (condition, created_ms) = (PutCondition::Never, now_ms());
+            let condition = PutCondition::Never;
+            let created_ms = now_ms();
             permit.open_upload(NewUpload { id, length: LENGTH_UNKNOWN, sha256: None, condition, created_ms }).await?;
         }
         self.make_room(id, length).await;
@@ -140,7 +146,8 @@ impl Upload {
     /// Earlier parts are normally removed after their replacement is recorded. If the quota has no room for both, they are removed first,
     /// and the row `kept` represents the attempt.
     async fn make_room(&self, kept: UploadId, length: u64) {
-        let (state, permit) = (self.partner.partners.state(), &self.permit);
+        let state = self.partner.partners.state();
+        let permit = &self.permit;
         let mut rows = self.rows_besides(kept);
         let Some(path) = permit.target().ok().filter(|_| !rows.is_empty()) else { return };
         if !matches!(state.check_target(permit.account(), path, length), Err(Rejection::Files(QuotaBytes { .. }))) {
@@ -179,7 +186,8 @@ impl Upload {
     /// Removes the rows that neither hold resumable bytes nor hide an old file.
     async fn tidy_after_failure(&self, removes_all: bool) {
         self.entry.end();
-        let (state, account) = (self.partner.partners.state(), self.permit.account());
+        let state = self.partner.partners.state();
+        let account = self.permit.account();
         let hides_file = state.entry(account, self.permit.path()).is_some();
         let is_useless =
             |id: &UploadId| !hides_file && state.uploads.upload(account, *id).is_some_and(|row| row.parts.is_empty());

@@ -87,7 +87,8 @@ impl Partner {
     }
 
     async fn open_upload(self: &Arc<Self>, path: &str, mode: Mode) -> Result<Upload, Problem> {
-        let (partners, write) = (&self.partners, Operation::Write { path: below_the_top(path)?, length: 0 });
+        let partners = &self.partners;
+        let write = Operation::Write { path: below_the_top(path)?, length: 0 };
         let mut permit = self.authorise(partners.latest_in_time().await?, write.clone())?;
         let reported = self.memory.lock().reported_for_upload(permit.path());
         let may_resume = !mode.is_truncate && (!mode.is_append || mode.offset > 0 || reported.is_some());
@@ -96,12 +97,14 @@ impl Partner {
         // A client may open many files before it writes. Their idle handles must not hold the slots that its first writes need.
         let mut slot = if mode.has_other_uploads { None } else { free_slot(partners, &self.account) };
         if slot.is_none() && !mode.has_other_uploads {
-            (slot, has_waited) = (Some(slot_in_turn(partners, &self.account).await?), true);
+            slot = Some(slot_in_turn(partners, &self.account).await?);
+            has_waited = true;
         }
         if has_waited {
             permit = self.authorise(partners.latest_in_time().await?, write)?;
         }
-        let (state, path) = (permit.state(), permit.target()?);
+        let state = permit.state();
+        let path = permit.target()?;
         if mode.is_append && !mode.is_truncate && partners.active_uploads.is_attempted(&permit) {
             return Err(Problem::new(&codes::UPLOAD_BUSY, format!("/{path} is being uploaded: try again later")));
         }
@@ -115,10 +118,14 @@ impl Partner {
         check_folder_above(partners, state, &self.account, path)?;
         check_zones(state)?;
         let entry = partners.active_uploads.begin(&permit, self.connection);
-        let (partner, blob, started_ms) = (Arc::clone(self), BlobId(new_id()), now_ms());
+        let partner = Arc::clone(self);
+        let blob = BlobId(new_id());
+        let started_ms = now_ms();
         let before = former.attributes().filter(|_| !mode.is_truncate);
         entry.live_attributes().set(before.unwrap_or(Attributes::file(0, started_ms)));
-        let (start, attempt, paused) = (None, None, None);
+        let start = None;
+        let attempt = None;
+        let paused = None;
         let mut upload = Upload {
             partner,
             permit,
@@ -188,7 +195,8 @@ impl Upload {
         if let Some(start) = &self.start {
             return Ok(start.length());
         }
-        let (permit, start) = (&self.permit, Start::decide(self.mode, self.reported, &self.former, offset)?);
+        let permit = &self.permit;
+        let start = Start::decide(self.mode, self.reported, &self.former, offset)?;
         let attempt = match &start {
             Start::Replace => Some(UploadAttempt::new(permit)),
             Start::Resume(..) if self.may_be_plain_append() => {

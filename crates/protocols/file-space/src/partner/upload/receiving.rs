@@ -65,7 +65,9 @@ impl Upload {
 
     /// The old file and any parts under the name are removed when the new file appears, so they do not count.
     pub(super) fn size_limit(&self, length: Option<u64>) -> Result<SizeLimit, Problem> {
-        let (partners, account, path) = (&self.partner.partners, self.permit.account(), self.permit.target()?);
+        let partners = &self.partner.partners;
+        let account = self.permit.account();
+        let path = self.permit.target()?;
         let state = partners.state();
         let rows = row_ids(&state, &self.permit).into_iter().chain(self.scratch_row());
         let parts_bytes: u64 =
@@ -91,7 +93,8 @@ impl Upload {
     }
 
     pub(super) async fn beginning(&self) -> Result<ChunkStream, Problem> {
-        let (permit, partners) = (&self.permit, &self.partner.partners);
+        let permit = &self.permit;
+        let partners = &self.partner.partners;
         match (&self.paused, &self.start) {
             (Some((id, _)), _) if partners.state().uploads.upload(permit.account(), *id).is_none() => {
                 let detail = "the upload expired while paused, or another upload has taken the name: send it again";
@@ -117,9 +120,12 @@ impl Upload {
     /// Writes a row for a long run, and renews the row until the run has `ended`.
     async fn keep_noted(&self, ended: &CancellationToken) {
         let Some(attempt) = &self.attempt else { return };
-        let (partners, own, mut wait) = (&self.partner.partners, UploadId(self.blob.0), NOTED_AFTER);
+        let partners = &self.partner.partners;
+        let own = UploadId(self.blob.0);
+        let mut wait = NOTED_AFTER;
         while ended.run_until_cancelled(sleep(wait)).await.is_some() {
-            let (state, rows) = (partners.state(), attempt.rows());
+            let state = partners.state();
+            let rows = attempt.rows();
             let is_fresh = wait == NOTED_AFTER && rows.contains(&own);
             let has_room = rows.contains(&own) || uploads::has_spare_uploads(&state, self.permit.account());
             wait = (partners.parameters(&state).files_upload_lifetime() / 2).max(2 * NOTED_AFTER);

@@ -40,7 +40,8 @@ impl Rewrite {
     }
 
     pub async fn write(&mut self, mut offset: u64, pieces: &[Bytes]) -> Result<(), Problem> {
-        let (length, limit_bytes) = (pieces.iter().map(Bytes::len).sum::<usize>(), self.size_limit.bytes);
+        let length = pieces.iter().map(Bytes::len).sum::<usize>();
+        let limit_bytes = self.size_limit.bytes;
         if offset.checked_add(length as u64).is_none_or(|end| end > limit_bytes) {
             let is_quota = self.size_limit.is_quota;
             return Err(if is_quota { over_quota(limit_bytes) } else { UploadError::TooLarge { limit_bytes }.into() });
@@ -84,7 +85,8 @@ impl Upload {
 
     async fn copy_to_draft(&mut self, run: Option<&Received>) -> Result<Rewrite, Problem> {
         pressure::check_upload(&self.partner.partners.state(), &self.partner.account)?;
-        let (_slot, size_limit) = (self.take_slot().await?, self.size_limit(None)?);
+        let _slot = self.take_slot().await?;
+        let size_limit = self.size_limit(None)?;
         let partners = &*self.partner.partners;
         let mut chunks = match run {
             Some(run) if run.length() == 0 => futures::stream::empty().boxed(),
@@ -102,7 +104,8 @@ impl Upload {
 
     /// Removes the bytes that were kept for a resumption, because the client is about to change them. An empty row still hides the old file.
     async fn drop_parts(&mut self) -> Result<(), Problem> {
-        let (state, own) = (self.partner.partners.state(), UploadId(self.blob.0));
+        let state = self.partner.partners.state();
+        let own = UploadId(self.blob.0);
         let mut rows = self.rows_besides(own);
         rows.retain(|id| state.uploads.upload(self.permit.account(), *id).is_some_and(|row| !row.parts.is_empty()));
         if let Some(attempt) = &self.attempt

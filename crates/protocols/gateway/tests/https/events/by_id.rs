@@ -74,7 +74,8 @@ async fn an_event_can_be_cancelled_only_once() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_event_cannot_be_cancelled_during_a_non_repeatable_step() {
     let rig = rig().await;
-    let (url, timeout_ms) = ("https://example.org".to_owned(), 1000);
+    let url = "https://example.org".to_owned();
+    let timeout_ms = 1000;
     rig.log.apply(Command::Routes(PutKindRoute {
         account: name("ann"),
         kind: flotilla_model::KindPattern::parse("a").unwrap(),
@@ -84,7 +85,9 @@ async fn an_event_cannot_be_cancelled_during_a_non_repeatable_step() {
         expected_version: None,
     }));
     let id = rig.log.publish("ann", "a", 1);
-    let (node, session, event) = (NodeId(1), SessionId(1), flotilla_model::EventId(id));
+    let node = NodeId(1);
+    let session = SessionId(1);
+    let event = flotilla_model::EventId(id);
     rig.log.apply(Command::Queue(Claim { node, session, count: 1, steal_after_ms: 0, now_ms: 2 }));
     rig.log.apply(Command::Queue(BeginStep { event, attempt: 1, node, session, step: 0, now_ms: 2 }));
     assert_eq!(get(&rig, id).await["state"], "leased");
@@ -97,7 +100,8 @@ async fn file_events_and_events_of_other_accounts_are_not_found() {
     let hash = rig.passwords.hash(PASSWORD).await.unwrap();
     rig.log.put_account("bob", Some(&hash), true, (None, None));
     rig.log.route("bob", "a");
-    let (queued, ended) = (rig.log.publish("bob", "a", 1), rig.log.publish("bob", "b", 1));
+    let queued = rig.log.publish("bob", "a", 1);
+    let ended = rig.log.publish("bob", "b", 1);
     rig.log.apply(Command::put_file_route(name("ann"), vec![Step::CHECKSUM]));
     assert_eq!(rig.put("/files/a", "hello").await.status(), 201);
     let file = rig.log.state().queue.events().last().unwrap().id;

@@ -135,7 +135,9 @@ async fn a_lagging_follower_is_notified_of_missed_events() {
     for _ in 0..total / 1000 {
         rig.log.publish("ann", "a", 1000);
     }
-    let (mut position, mut seen, mut missed) = (0, 0, 0);
+    let mut position = 0;
+    let mut seen = 0;
+    let mut missed = 0;
     while position < total {
         let frame = follower.next().await.unwrap();
         let id = frame.id.unwrap();

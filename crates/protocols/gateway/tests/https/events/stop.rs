@@ -22,7 +22,8 @@ async fn streams_send_their_acknowledgements_before_ending() {
     rig.log.hold(true);
     busy.send(event()).await;
     wait_until("it is proposed", || rig.log.published() == [1]).await;
-    let (log, metrics) = (rig.log.clone(), rig.metrics.clone());
+    let log = rig.log.clone();
+    let metrics = rig.metrics.clone();
     let stop = tokio::spawn(rig.gateway.stop(Duration::from_secs(20)));
 
     let answer = idle.answer().await.unwrap();

@@ -19,7 +19,9 @@ fn merged(before: &FormTexts, typed: &FormTexts, mut now: FormTexts) -> FormText
         now.set(field, text);
     }
     for row in typed.rows(FOLDER) {
-        let (prefix, path, nothing) = (format!("{row}."), typed.of_row(&row, "path"), FormTexts::default());
+        let prefix = format!("{row}.");
+        let path = typed.of_row(&row, "path");
+        let nothing = FormTexts::default();
         let changed = edits(before, typed, &prefix);
         match now.rows(FOLDER).into_iter().find(|other| now.of_row(other, "path") == path) {
             Some(same) => changed.iter().for_each(|(field, text)| now.set(&format!("{same}.{field}"), text)),

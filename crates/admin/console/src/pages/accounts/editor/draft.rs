@@ -146,7 +146,9 @@ impl PartnerDraft {
             Err(error) if saved.is_none() => return Err(error),
             Err(_) => (false, None),
         };
-        let (state, choices, wanted) = (visitor.admin.view().state, Choices::of(&visitor), base.clone());
+        let state = visitor.admin.view().state;
+        let choices = Choices::of(&visitor);
+        let wanted = base.clone();
         let (shown, initial, typed, browser_zone, errors, origins, remarks) = Default::default();
         let mut draft = Self {
             visitor,
@@ -177,7 +179,8 @@ impl PartnerDraft {
             }
         }
         texts.set("invite", if draft.can_invite() { "on" } else { "" });
-        (draft.initial, draft.typed) = (texts.clone(), texts);
+        draft.initial = texts.clone();
+        draft.typed = texts;
         Ok(draft)
     }
 

@@ -82,7 +82,8 @@ impl Flow {
 
     pub(super) fn line(&self, draft: &PartnerDraft) -> RowLine {
         let chip = |step: &Value| {
-            let (kind, text) = (step["type"].as_str()?, |key: &str| step[key].as_str());
+            let kind = step["type"].as_str()?;
+            let text = |key: &str| step[key].as_str();
             let verb = Some(StepKind::named(kind).verb).filter(|verb| !verb.is_empty()).unwrap_or(kind);
             match (kind, text("site")) {
                 ("afterwards" | "schedule", _) => None,
@@ -144,7 +145,8 @@ impl DueFiles {
     }
 
     pub(super) fn line(&self, draft: &PartnerDraft) -> RowLine {
-        let (name, summary) = (&self.name, &self.summary);
+        let name = &self.name;
+        let summary = &self.summary;
         let (text, owner) = match &self.tie {
             _ if summary.is_empty() => return RowLine::warning(format!("The deadline {name} is not complete.")),
             Tie::Group(group) => (format!("Deadline of the group {group}: {summary}."), Some(format!("group={group}"))),
@@ -177,7 +179,8 @@ pub(super) fn deadlines(draft: &PartnerDraft) -> Vec<DueFiles> {
     }
     for (group, _) in draft.groups() {
         for (key, row) in draft.state.expectations.expectations_of(ExpectationOwner::Group(group.clone())) {
-            let (name, tie) = (key.name.to_string(), Tie::Group(group.to_string()));
+            let name = key.name.to_string();
+            let tie = Tie::Group(group.to_string());
             all.push(DueFiles {
                 name,
                 tie,

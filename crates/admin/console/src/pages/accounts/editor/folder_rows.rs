@@ -49,7 +49,8 @@ fn described(
         FolderDirection::Collect => "collects",
         FolderDirection::Both => "sends and collects",
     };
-    let (path, is_inbound) = (folder.path.as_str(), gets_uploads(folder));
+    let path = folder.path.as_str();
+    let is_inbound = gets_uploads(folder);
     let mut row = SetUpRow::new(id, title_of(folder), &format!("/{path}, the partner {verb}"));
     row.lines.extend(flows.iter().filter(|flow| flow.works_on(path, is_inbound)).map(|flow| flow.line(draft)));
     if row.lines.is_empty() {
@@ -67,7 +68,9 @@ fn described(
 }
 
 fn route_inputs(draft: &PartnerDraft, row: &str) -> Vec<PartnerInput> {
-    let (field, path, groups) = (|name: &str| format!("{row}.{name}"), path_of(draft, row), draft.groups());
+    let field = |name: &str| format!("{row}.{name}");
+    let path = path_of(draft, row);
+    let groups = draft.groups();
     let mut options = vec![(String::new(), "none".to_owned())];
     for (kind, shared) in draft.state.routes.shared_routes().iter() {
         let flow = Flow::shared(kind, shared, Tie::Listed);
@@ -98,7 +101,8 @@ fn route_inputs(draft: &PartnerDraft, row: &str) -> Vec<PartnerInput> {
 }
 
 fn own_row(draft: &PartnerDraft, row: &str, flows: &[Flow], deadlines: &[DueFiles]) -> SetUpRow {
-    let (field, path) = (|name: &str| format!("{row}.{name}"), path_of(draft, row));
+    let field = |name: &str| format!("{row}.{name}");
+    let path = path_of(draft, row);
     let found = folders_in(&draft.wanted.account).into_iter().find(|folder| folder.path == path);
     let mut shown = match found.filter(|_| !draft.typed.has(&field("removed"))) {
         Some(folder) => described(draft, row, &folder, flows, deadlines),
@@ -177,9 +181,11 @@ fn removals(draft: &PartnerDraft) -> Vec<(Flow, PartnerInput)> {
 
 pub(super) fn block(draft: &PartnerDraft, flows: &[Flow], deadlines: &[DueFiles]) -> SetUpBlock {
     let folders = folders_in_force(draft);
-    let (mut rows, mut removals) = (Vec::new(), if draft.may_route() { removals(draft) } else { Vec::new() });
+    let mut rows = Vec::new();
+    let mut removals = if draft.may_route() { removals(draft) } else { Vec::new() };
     for row in draft.typed.rows(FOLDER) {
-        let (mut shown, path) = (own_row(draft, &row, flows, deadlines), path_of(draft, &row));
+        let mut shown = own_row(draft, &row, flows, deadlines);
+        let path = path_of(draft, &row);
         let is_inbound = draft.typed.of_row(&row, "direction") != "collect";
         let own = removals.extract_if(.., |(flow, _)| !path.is_empty() && flow.works_on(path, is_inbound));
         shown.inputs.extend(own.map(|(_, switch)| switch));

@@ -38,7 +38,8 @@ pub(super) fn may_confine(draft: &PartnerDraft) -> bool {
 }
 
 pub(super) fn add(texts: &mut FormTexts, folder: &DeclaredFolderView) -> String {
-    let (direction, names) = (json!(folder.direction), folder.names.join(", "));
+    let direction = json!(folder.direction);
+    let names = folder.names.join(", ");
     let direction = direction.as_str().unwrap_or_default();
     let fields = [
         ("path", folder.path.as_str()),
@@ -106,9 +107,11 @@ pub(super) fn read(draft: &mut PartnerDraft) {
         draft.wanted.routes.retain(|kind, _| !typed.has(&format!("{DROP_ROUTE}{kind}")));
         draft.wanted.shared_routes.retain(|kind| !typed.has(&format!("{DROP_ROUTE}{kind}")));
     }
-    let (saved, mut folders) = (folders_in(&draft.base.account), Vec::new());
+    let saved = folders_in(&draft.base.account);
+    let mut folders = Vec::new();
     for row in draft.typed.rows(FOLDER) {
-        let (field, path) = (|name: &str| format!("{row}.{name}"), path_of(draft, &row).to_owned());
+        let field = |name: &str| format!("{row}.{name}");
+        let path = path_of(draft, &row).to_owned();
         if draft.typed.has(&field("removed")) {
             let name = deadline_of(draft, &path).map(|(name, _)| name.clone()).filter(|_| draft.may_route());
             draft.wanted.expectations.retain(|other, _| Some(other) != name.as_ref());
@@ -154,14 +157,16 @@ pub(super) fn read(draft: &mut PartnerDraft) {
 }
 
 fn read_route(draft: &mut PartnerDraft, row: &str, path: &str) {
-    let (choice, field) = (draft.typed.of_row(row, "route").to_owned(), format!("{row}.route"));
+    let choice = draft.typed.of_row(row, "route").to_owned();
+    let field = format!("{row}.route");
     if choice.starts_with(KindPattern::NAMED_ROUTE) {
         draft.note_origin(format!("shared_routes.{choice}"), field);
         draft.wanted.shared_routes.insert(choice);
         return;
     }
     let Some(starter) = Starter::named(&choice) else { return };
-    let (site, key) = (draft.typed.of_row(row, "to"), draft.typed.of_row(row, "key"));
+    let site = draft.typed.of_row(row, "to");
+    let key = draft.typed.of_row(row, "key");
     let key = if key.is_empty() { draft.choices.names(OUR_KEY).first().map_or("", String::as_str) } else { key };
     let steps = starter
         .steps_with(&draft.choices, &[("when", "folder", path), ("send", "site", site), ("decrypt", "keys", key)]);

@@ -52,7 +52,8 @@ pub(super) fn read(draft: &mut PartnerDraft) {
     if SITE_FIELDS.iter().all(|(_, field, ..)| !draft.typed.has(field)) {
         return;
     }
-    let (name, mut keys) = (new_name(draft, "site"), Keys::new());
+    let name = new_name(draft, "site");
+    let mut keys = Keys::new();
     for (key, field, ..) in SITE_FIELDS {
         let text = draft.typed.get(field);
         let value = match key {
@@ -84,7 +85,8 @@ fn unset(flows: &[Flow], placeholder: &str) -> RowLine {
 }
 
 async fn key_row(draft: &PartnerDraft, flows: &[Flow]) -> SetUpRow {
-    let (mut row, name) = (SetUpRow::new("key", "OpenPGP key", ""), text_of(&draft.wanted.account, "pgp_key"));
+    let mut row = SetUpRow::new("key", "OpenPGP key", "");
+    let name = text_of(&draft.wanted.account, "pgp_key");
     row.lines = match saved_view(draft, name).await {
         _ if name.is_empty() => vec![unset(flows, "{partner.key}")],
         Some(view) => {
@@ -126,7 +128,8 @@ async fn key_row(draft: &PartnerDraft, flows: &[Flow]) -> SetUpRow {
 
 async fn site_row(draft: &PartnerDraft, flows: &[Flow]) -> SetUpRow {
     const UNTRUSTED: &str = "Its host key is not trusted yet.";
-    let (mut row, name) = (SetUpRow::new("site", "Site", "their server"), text_of(&draft.wanted.account, "site"));
+    let mut row = SetUpRow::new("site", "Site", "their server");
+    let name = text_of(&draft.wanted.account, "site");
     let is_sftp = |urls: &str| urls.starts_with("sftp:");
     match (saved_view(draft, name).await, draft.wanted.sites.get(name)) {
         _ if name.is_empty() => row.lines.push(unset(flows, "{partner.site}")),

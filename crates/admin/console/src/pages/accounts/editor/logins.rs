@@ -78,7 +78,9 @@ fn mail_of<'a>(draft: &'a PartnerDraft, row: &str) -> &'a str {
 pub(super) fn read(draft: &mut PartnerDraft) {
     let has_person = draft.typed.rows(LOGIN).iter().any(|row| draft.typed.of_row(row, "kind") == PERSON);
     for row in new_rows(draft) {
-        let (name, mail, mut keys) = (name_of(draft, &row).to_owned(), mail_of(draft, &row).to_owned(), Keys::new());
+        let name = name_of(draft, &row).to_owned();
+        let mail = mail_of(draft, &row).to_owned();
+        let mut keys = Keys::new();
         let field = |name: &str| format!("{row}.{name}");
         let (path, mail_field) = if row == OWN {
             ("account".to_owned(), "contact".to_owned())
@@ -139,10 +141,8 @@ pub(super) fn draw_passwords(draft: &mut PartnerDraft) -> Result<Vec<(String, St
         if draft.typed.of_row(&row, "way") != "password" {
             continue;
         }
-        let (name, password) = (
-            name_of(draft, &row).to_owned(),
-            random_password().map_err(|error| ApiError::internal(error.to_string()))?,
-        );
+        let name = name_of(draft, &row).to_owned();
+        let password = random_password().map_err(|error| ApiError::internal(error.to_string()))?;
         let keys = if row == OWN { Some(&mut draft.wanted.account) } else { draft.wanted.logins.get_mut(&name) };
         if let Some(keys) = keys {
             put(keys, "password", json!(password));
@@ -195,8 +195,8 @@ fn saved_row(draft: &PartnerDraft, number: usize, login: Login<'_>) -> SetUpRow 
     let protocols: Vec<_> = login.protocols().into_iter().map(|one| one.name().to_uppercase()).collect();
     let note = format!("{}{}", protocols.join(", "), if login.is_keys_only() { ", key only" } else { "" });
     let is_unused = login.is_first() && draft.base.account.contains_key("is_logins_only");
-    let (name, mut row) =
-        (login.name(), SetUpRow::new(&format!("saved-{number}"), title, if is_unused { "" } else { &note }));
+    let name = login.name();
+    let mut row = SetUpRow::new(&format!("saved-{number}"), title, if is_unused { "" } else { &note });
     let networks =
         login.limits().into_iter().rev().map(flotilla_model::AccountSettings::networks).find(|all| !all.is_empty());
     let from = networks.map(|all| format!(", from {}", all.join(" "))).unwrap_or_default();
@@ -231,7 +231,8 @@ fn saved_row(draft: &PartnerDraft, number: usize, login: Login<'_>) -> SetUpRow 
 }
 
 fn new_row(draft: &PartnerDraft, row: &str) -> SetUpRow {
-    let (field, is_person) = (|name: &str| format!("{row}.{name}"), draft.typed.of_row(row, "kind") == PERSON);
+    let field = |name: &str| format!("{row}.{name}");
+    let is_person = draft.typed.of_row(row, "kind") == PERSON;
     let title = if row == OWN {
         "Partner's name"
     } else if is_person {
@@ -299,7 +300,8 @@ fn is_complete(draft: &PartnerDraft, row: &str) -> bool {
 }
 
 pub(super) fn block(draft: &PartnerDraft) -> SetUpBlock {
-    let (saved, new) = (saved_logins(draft), new_rows(draft));
+    let saved = saved_logins(draft);
+    let new = new_rows(draft);
     let works = |login: &Login<'_>| {
         login.is_enabled() && (has_credential(draft, *login) || invitation_end(draft, *login).is_some())
     };

@@ -78,7 +78,8 @@ fn tell_in_route(route: &mut Keys, server: &str, to: &[String]) -> bool {
 
 pub(super) fn read(draft: &mut PartnerDraft) {
     let changed = FIELDS.into_iter().find(|field| draft.changed(field).is_some());
-    let (server, mut to) = (draft.typed.get("told.server").to_owned(), words(draft.typed.get("told.ours")));
+    let server = draft.typed.get("told.server").to_owned();
+    let mut to = words(draft.typed.get("told.ours"));
     to.extend(
         (draft.typed.has("told.partner") && draft.typed.get("contact").contains('@')).then(|| CONTACT.to_owned()),
     );

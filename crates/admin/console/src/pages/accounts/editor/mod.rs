@@ -148,7 +148,9 @@ async fn check_or_save(mut draft: PartnerDraft, dry_run: bool) -> Answer {
     }
     let passwords = logins::draw_passwords(&mut draft)?;
     let request = SetUpRequest { set_up: draft.wanted.clone(), invite: logins::invited(&draft), dry_run };
-    let (admin, guard, name) = (draft.visitor.admin.clone(), draft.visitor.administer_of()?, draft.name().to_owned());
+    let admin = draft.visitor.admin.clone();
+    let guard = draft.visitor.administer_of()?;
+    let name = draft.name().to_owned();
     match set_up::save(admin, guard, &name, request).await {
         Ok(report) if dry_run => view::review(&draft, report).await,
         Ok(_) if passwords.is_empty() => Ok(see_other(&super::of_name(&name, "", "account-saved"))),

@@ -80,8 +80,8 @@ impl PartnerPage<'_> {
 
     /// The first panel, for a visitor who may not edit it.
     fn facts(&self) -> Vec<(&'static str, String)> {
-        let (account, or_none) =
-            (&self.draft.base.account, |text: &str| if text.is_empty() { "none".to_owned() } else { text.to_owned() });
+        let account = &self.draft.base.account;
+        let or_none = |text: &str| if text.is_empty() { "none".to_owned() } else { text.to_owned() };
         let groups = texts_of(account, "groups").join(", ");
         vec![
             ("Contact", or_none(text_of(account, "contact"))),
@@ -108,7 +108,8 @@ impl PartnerPage<'_> {
 }
 
 async fn blocks_of(draft: &PartnerDraft) -> (Vec<SetUpBlock>, Vec<PreviewCard>) {
-    let (flows, deadlines) = (flows::flows(draft), flows::deadlines(draft));
+    let flows = flows::flows(draft);
+    let deadlines = flows::deadlines(draft);
     let of_keys = keys::block(draft, &flows).await;
     let blocks = vec![
         logins::block(draft),
@@ -176,7 +177,7 @@ pub(super) async fn review(draft: &PartnerDraft, report: ConfigurationReport) ->
         blocks_of(draft).await.0.into_iter().filter(|block| block.id != "hand-over").filter_map(|block| block.lack);
     let remarks = draft.remarks.iter().chain(&draft.base.remarks).cloned();
     let warnings = lacks.chain(report.warnings.iter().map(String::as_str).map(in_words)).chain(remarks).collect();
-    let (frame, changes) =
-        (draft.visitor.frame(draft.name(), Section::Accounts), report.descriptions.into_values().flatten().collect());
+    let frame = draft.visitor.frame(draft.name(), Section::Accounts);
+    let changes = report.descriptions.into_values().flatten().collect();
     Ok(page(&PartnerReview { frame, draft, changes, warnings }))
 }

@@ -50,7 +50,8 @@ fn a_delegate_finds_old_transfers_but_not_those_of_a_predecessor() {
 #[test]
 fn expired_and_erased_records_are_named_where_the_answer_reaches_them() {
     let mut scene = with_history();
-    let (account, now_ms) = (name("ann"), scene.now_ms());
+    let account = name("ann");
+    let now_ms = scene.now_ms();
     scene.apply(Command::History(EraseRecords { account, before_ms: Some(now_ms - HOUR_MS), now_ms }));
     assert_eq!(found(&scene, Scope::All, json!({}), 9), (vec![3, 2], vec![RecordGapCause::Erased]));
     assert_eq!(found(&scene, Scope::All, json!({}), 1), (vec![3], vec![]));

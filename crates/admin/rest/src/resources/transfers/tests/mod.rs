@@ -49,7 +49,8 @@ fn receipt(state: &State, record: Record, reader: &Reader) -> Value {
 
 /// The types of the feed's events for a transfer, and the data of the last one.
 fn feed(state: &State, id: TransferId) -> (Vec<&'static str>, Value) {
-    let (mut types, mut last) = (Vec::new(), Value::Null);
+    let mut types = Vec::new();
+    let mut last = Value::Null;
     for (position, entry) in state.tracking.feed().iter() {
         if let FeedFact::Transfer { change, row } = &entry.fact
             && row.id == id
@@ -103,7 +104,8 @@ impl Cell<'_> {
     }
 
     fn check_search_by_receiver(&self) {
-        let (query, expected) = (json!({"account": "bob", "direction": "received"}), self.row.received_as);
+        let query = json!({"account": "bob", "direction": "received"});
+        let expected = self.row.received_as;
         let whole = self.found(Scope::All, query.clone());
         assert_eq!(whole.as_ref().map(|view| view.receivers[0].path.as_str()), expected);
         let own = self.found(delegate("bob"), query);

@@ -30,7 +30,8 @@ fn recorded(scene: &mut Scene, kind: ActivityKind, path: &str, client: LoginClie
 }
 
 fn add_host_key(scene: &mut Scene, algorithm: &str) {
-    let (algorithm, text) = (algorithm.to_owned(), || algorithm.to_owned());
+    let text = || algorithm.to_owned();
+    let algorithm = algorithm.to_owned();
     let key = SshHostKey {
         algorithm,
         fingerprint: text(),
@@ -66,7 +67,8 @@ fn change(scene: &mut Scene, setting: StoredSetting) {
 }
 
 fn set_parameter(scene: &mut Scene, parameter: &str, value: &str) {
-    let (name, value) = (parameter.to_owned(), Some(value.to_owned()));
+    let name = parameter.to_owned();
+    let value = Some(value.to_owned());
     let change = ParameterChange { name, node: None, value, expected_version: None };
     scene.apply(Command::set_parameter(change, "test".to_owned(), scene.now_ms()));
 }

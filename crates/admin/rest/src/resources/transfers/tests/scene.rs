@@ -60,17 +60,21 @@ impl Scene {
         for account in ["ann", "bob"] {
             let files = ExpectedFiles { names: vec!["pay.csv".to_owned()], count: 9, ..ExpectedFiles::default() };
             let expectation = Box::new(Expectation { files, ..Expectation::default() });
-            let (key, expected_version) = (key(account), None);
+            let key = key(account);
+            let expected_version = None;
             scene.apply(Command::Expectations(PutExpectation { key, expectation, expected_version, now_ms: NOW_MS }));
         }
         scene
     }
 
     fn admit(&mut self, number: u64, role: MemberRole, token: Option<Sha256>) {
-        let (name, now_ms) = (format!("node{number}"), self.now_ms().max(NOW_MS));
+        let name = format!("node{number}");
+        let now_ms = self.now_ms().max(NOW_MS);
         let authority =
             Authority { fingerprint: name.clone(), certificate_pem: "PEM".to_owned(), node: None, added_ms: now_ms };
-        let (mesh_address, admin_url, transfer_url) = (format!("{name}:1"), String::new(), String::new());
+        let mesh_address = format!("{name}:1");
+        let admin_url = String::new();
+        let transfer_url = String::new();
         let member =
             AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, zone: None, now_ms };
         self.apply(Command::Members(AdmitMember(member)));
@@ -113,7 +117,8 @@ impl Scene {
     }
 
     pub(super) fn put_route(&mut self, kind: &str, steps: Vec<Step>) {
-        let (account, kind) = (name("ann"), KindPattern::parse(kind).unwrap());
+        let account = name("ann");
+        let kind = KindPattern::parse(kind).unwrap();
         self.apply(Command::Routes(PutKindRoute {
             account,
             kind,
@@ -167,7 +172,9 @@ impl Scene {
     }
 
     pub(super) fn renaming(&self, from: &str, to: &str) -> Command {
-        let (from, to, now_ms) = (path(from), path(to), self.now_ms());
+        let from = path(from);
+        let to = path(to);
+        let now_ms = self.now_ms();
         Command::Files(MoveEntry(MoveEntry {
             account: name("ann"),
             from,
@@ -184,7 +191,10 @@ impl Scene {
     }
 
     pub(super) fn copy(&mut self, from: &str, to: &str) {
-        let (from, to, replaces, now_ms) = (path(from), path(to), Replaces::File, self.now_ms());
+        let from = path(from);
+        let to = path(to);
+        let replaces = Replaces::File;
+        let now_ms = self.now_ms();
         self.apply(Command::Files(CopyEntry(CopyEntry {
             account: name("ann"),
             from,
@@ -198,8 +208,11 @@ impl Scene {
 
     /// Opens an upload in parts, and sends its only part.
     pub(super) fn send_part(&mut self, file: &FileStored, length: u64, condition: PutCondition) -> UploadId {
-        let (account, id, now_ms) = (file.account.clone(), UploadId(file.blob.0), self.now_ms());
-        let (path, expires_ms) = (file.path.clone(), now_ms + HOUR_MS);
+        let account = file.account.clone();
+        let id = UploadId(file.blob.0);
+        let now_ms = self.now_ms();
+        let path = file.path.clone();
+        let expires_ms = now_ms + HOUR_MS;
         let open =
             OpenUpload { account: account.clone(), id, path, length, sha256: None, condition, expires_ms, now_ms };
         self.apply(Command::Uploads(OpenUpload(open)));
@@ -229,7 +242,8 @@ impl Scene {
 
     fn fire_with(&mut self, schedule: &str, steps: Vec<Step>) -> EventId {
         self.put_route("file.scheduled.s", [vec![action(ActionKind::Schedule, schedule)], steps].concat());
-        let (kind, now_ms) = (KindPattern::parse("file.scheduled.s").unwrap(), self.now_ms());
+        let kind = KindPattern::parse("file.scheduled.s").unwrap();
+        let now_ms = self.now_ms();
         self.apply(Command::Routes(FireSchedule {
             account: name("ann"),
             kind,
@@ -248,14 +262,18 @@ impl Scene {
     pub(super) fn fetch_by(&mut self, text: &str, schedule: &str) -> TransferId {
         let event = self.fire_with(schedule, vec![action(ActionKind::Fetch, "{}")]);
         let file = FileStored { protocol: Protocol::Fetch, ..self.file(text) };
-        let (source, version, file) = (Sha256([0; 32]), file.sha256, EncodedCommand::new(&Command::from(file)));
+        let source = Sha256([0; 32]);
+        let version = file.sha256;
+        let file = EncodedCommand::new(&Command::from(file));
         self.change(event, 1, RunChange::Fetched { source, name: source, version, modified_ms: None, file });
         self.end(event, WorkEnd::Done);
         self.state.last_transfer()
     }
 
     pub(super) fn claim(&mut self) -> Option<EventId> {
-        let (node, session, now_ms) = (self.node, SessionId(self.node.0), self.now_ms());
+        let node = self.node;
+        let session = SessionId(self.node.0);
+        let now_ms = self.now_ms();
         let outcome = self.apply(Command::Queue(Claim { node, session, count: 1, steal_after_ms: 0, now_ms }));
         let Outcome::Claimed { leases, .. } = outcome else { panic!("{outcome:?}") };
         leases.first().map(|(event, _)| *event)
@@ -266,15 +284,18 @@ impl Scene {
     }
 
     pub(super) fn change(&mut self, event: EventId, step: u32, change: RunChange) {
-        let ((attempt, node, session), now_ms) = (self.lease(event), self.now_ms());
+        let (attempt, node, session) = self.lease(event);
+        let now_ms = self.now_ms();
         self.apply(Command::Runs(ChangeRun(ChangeRun { event, attempt, node, session, step, change, now_ms })));
     }
 
     /// Runs the route's `publish` step on the next file.
     pub(super) fn publish_next(&mut self) {
         let event = self.claim().unwrap();
-        let ((attempt, node, session), now_ms) = (self.lease(event), self.now_ms());
-        let (target_account, target_path) = (name("bob"), path("out/pay.csv"));
+        let (attempt, node, session) = self.lease(event);
+        let now_ms = self.now_ms();
+        let target_account = name("bob");
+        let target_path = path("out/pay.csv");
         self.apply(Command::Runs(PublishFile(PublishFile {
             event,
             attempt,
@@ -289,9 +310,12 @@ impl Scene {
 
     /// Ends the attempt. If it is done, it reports each step.
     pub(super) fn end(&mut self, event: EventId, end: WorkEnd) {
-        let ((attempt, node, session), now_ms, worker) = (self.lease(event), self.now_ms(), WorkerId(1));
+        let (attempt, node, session) = self.lease(event);
+        let now_ms = self.now_ms();
+        let worker = WorkerId(1);
         let report = |(step, done): (u32, &Step)| {
-            let (kind, result) = (done.kind().to_owned(), StepResult::Succeeded { detail: String::new() });
+            let kind = done.kind().to_owned();
+            let result = StepResult::Succeeded { detail: String::new() };
             StepReport { step, kind, attempt, node, worker, started_ms: now_ms, duration_us: 1, result }
         };
         let done = self.state.queue.events().get(&event).unwrap().route.steps.iter().filter(|_| end == WorkEnd::Done);
@@ -309,7 +333,8 @@ impl Scene {
 
     pub(super) fn hold_for_scanner(&mut self) {
         let integration = Integration { kind: "scanner".to_owned(), ..Integration::default() };
-        let (expected_version, now_ms) = (None, self.now_ms());
+        let expected_version = None;
+        let now_ms = self.now_ms();
         self.apply(Command::Integrations(PutIntegration {
             name: name("scanner"),
             integration,
@@ -321,11 +346,15 @@ impl Scene {
 
     /// Promotes a reserve by force, lets `late` happen at the old site only, and restores its changes here.
     pub(super) fn restore_after<R>(&mut self, late: impl FnOnce(&mut Self) -> R) -> R {
-        let (secret_hash, now_ms, reserve) = (Sha256([2; 32]), self.now_ms(), NodeId(2));
-        let (expires_ms, created_by) = (now_ms + HOUR_MS, "test".to_owned());
+        let secret_hash = Sha256([2; 32]);
+        let now_ms = self.now_ms();
+        let reserve = NodeId(2);
+        let expires_ms = now_ms + HOUR_MS;
+        let created_by = "test".to_owned();
         self.apply(Command::Members(CreateJoinToken { secret_hash, expires_ms, created_by, now_ms }));
         self.admit(2, MemberRole::Reserve, Some(secret_hash));
-        let (base, mut old) = (self.state.clone(), self.clone());
+        let base = self.state.clone();
+        let mut old = self.clone();
         let promotion = Promotion {
             former_cluster: format!("{:032x}", 7),
             cluster: format!("{:032x}", 8),
@@ -338,9 +367,11 @@ impl Scene {
             missing_since_ms: None,
             last_index: None,
         };
-        let (sealed, inquiry_hashes) = (vec!["sealed".to_owned()], vec!["hash".to_owned()]);
+        let sealed = vec!["sealed".to_owned()];
+        let inquiry_hashes = vec!["hash".to_owned()];
         let notice = PromotionNotice { promotion: promotion.clone(), sealed, inquiry_hashes };
-        let (operator, summary) = ("test".to_owned(), String::new());
+        let operator = "test".to_owned();
+        let summary = String::new();
         let site = NewMainSite {
             notice,
             old_nodes: Vec::new(),
@@ -377,7 +408,8 @@ impl Scene {
 
     /// The transfers that count for the account's next deadline.
     pub(super) fn expected(&mut self, account: &str) -> Vec<TransferId> {
-        let (key, now_ms) = (key(account), self.now_ms());
+        let key = key(account);
+        let now_ms = self.now_ms();
         let times = Some(DeadlineTimes {
             opens_ms: 0,
             at_risk_ms: None,

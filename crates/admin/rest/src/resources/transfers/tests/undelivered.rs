@@ -79,7 +79,8 @@ fn an_account_can_refuse_a_file_at_its_start_at_its_end_and_at_its_rename() {
     let early = |text: &str| routes::check_routable(&scene.state, &name("ann"), &path(text), 0);
     assert_eq!(["a.txt", "a.tmp", "pay.csv"].map(early), [Err(refusal.clone()), Ok(()), Ok(())]);
     scene.upload("a.tmp");
-    let (whole, empty) = (scene.file("a.txt"), FileStored { length: 0, ..scene.file("a.txt") });
+    let whole = scene.file("a.txt");
+    let empty = FileStored { length: 0, ..scene.file("a.txt") };
     for command in [Command::from(whole), Command::from(empty), scene.renaming("a.tmp", "a.txt")] {
         let before = scene.state.digest();
         assert_eq!((scene.state.apply(&command), scene.state.digest()), (Err(refusal.clone()), before));
@@ -166,7 +167,8 @@ fn a_retry_that_leaves_out_the_delivery_is_not_completed() {
         for steps in retries.clone() {
             let event = scene.claim().unwrap();
             scene.end(event, WorkEnd::Failed { reason: "down".to_owned(), retryable: false });
-            let (action, now_ms) = (EventAction::Retry { steps: Some(steps) }, scene.now_ms());
+            let action = EventAction::Retry { steps: Some(steps) };
+            let now_ms = scene.now_ms();
             scene.apply(Command::Queue(ChangeEvents { events: vec![event], action, now_ms }));
         }
         scene.settle();
@@ -205,7 +207,8 @@ fn a_published_file_counts_as_delivered_unless_the_account_also_sends() {
             Scene::new([publish()].into_iter().chain(sends.then(|| action(ActionKind::Send, "{}"))).collect());
         let files = ExpectedFiles { kind: ExpectationKind::Deliver, count: 1, ..ExpectedFiles::default() };
         let key = ExpectationKey { owner: ExpectationOwner::Account(name("ann")), name: name("outgoing") };
-        let (expectation, now_ms) = (Box::new(Expectation { files, ..Expectation::default() }), scene.now_ms());
+        let expectation = Box::new(Expectation { files, ..Expectation::default() });
+        let now_ms = scene.now_ms();
         scene.apply(Command::Expectations(PutExpectation {
             key: key.clone(),
             expectation,
@@ -233,7 +236,8 @@ fn a_file_is_unfinished_until_the_route_of_its_trigger_takes_it() {
     assert_eq!(search(&scene.state, Scope::All, json!({"state": "awaits-run"})).len(), 2);
     scene.rename("in/b", "b");
     scene.upload("in/a.ok");
-    let (event, blob) = (scene.claim().unwrap(), scene.state.transfer(ids[0]).unwrap().blob);
+    let event = scene.claim().unwrap();
+    let blob = scene.state.transfer(ids[0]).unwrap().blob;
     scene.change(event, 1, RunChange::Select { files: vec![(path("in/a"), blob)], adds: true });
     scene.end(event, WorkEnd::Done);
     assert_eq!(ids.map(|id| outcome(&scene, id)), ["completed", "undelivered", "undelivered"]);
@@ -259,7 +263,8 @@ fn the_first_part_of_a_waiting_file_shares_the_fate_of_the_whole() {
 #[test]
 fn an_empty_archive_is_not_delivered() {
     let mut scene = Scene::new(vec![action(ActionKind::Decompress, "{}"), publish()]);
-    let (id, event) = (scene.upload("pay.csv"), scene.claim().unwrap());
+    let id = scene.upload("pay.csv");
+    let event = scene.claim().unwrap();
     scene.change(event, 1, RunChange::ReleaseResults { inputs: Inputs::Removed });
     scene.end(event, WorkEnd::Done);
     assert_eq!((why(&scene, id), outcome(&scene, id)), (Some(UndeliveredKind::DeliverySkipped), json!("undelivered")));
@@ -268,7 +273,8 @@ fn an_empty_archive_is_not_delivered() {
 #[test]
 fn a_partner_is_still_told_the_fault_of_its_file_after_a_discard() {
     let mut scene = Scene::new(vec![action(ActionKind::Decrypt, "{}")]);
-    let (id, event) = (scene.upload("pay.csv"), scene.claim().unwrap());
+    let id = scene.upload("pay.csv");
+    let event = scene.claim().unwrap();
     scene.change(event, 0, RunChange::NoteFault { fault: FileFault::NotEncrypted });
     scene.end(event, WorkEnd::Failed { reason: "no message".to_owned(), retryable: false });
     scene.apply(Command::Queue(ChangeEvents {

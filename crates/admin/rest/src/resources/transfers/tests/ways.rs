@@ -191,7 +191,9 @@ fn final_names() -> Vec<Row> {
         })
     };
     let by_old_command = |scene: &mut Scene| {
-        let (from, to, now_ms) = (path("a.tmp"), path("pay.csv"), scene.now_ms());
+        let from = path("a.tmp");
+        let to = path("pay.csv");
+        let now_ms = scene.now_ms();
         scene.apply(Command::Files(MoveFile { account: name("ann"), from, to, overwrite: true, now_ms }));
     };
     vec![
@@ -215,7 +217,9 @@ fn releases() -> Vec<Row> {
         move |scene: &mut Scene| {
             scene.hold_for_scanner();
             let file = scene.file(text);
-            let (blob, transfer, event) = (file.blob, scene.store(file), scene.claim().unwrap());
+            let blob = file.blob;
+            let transfer = scene.store(file);
+            let event = scene.claim().unwrap();
             assert!(scene.expected("ann").is_empty() && scene.expected("bob").is_empty(), "a held file is counted");
             let refused = is_infected.then(|| (blob, "infected".to_owned())).into_iter().collect();
             scene.change(event, 0, RunChange::Scanned { refused });
@@ -257,7 +261,8 @@ fn passed_on(scene: &mut Scene) -> TransferId {
 
 /// Nothing may react to an import, so the row's checks must find only the upload.
 fn over_imported(scene: &mut Scene) -> TransferId {
-    let (sources, now_ms) = (vec![(name("ann"), "old".to_owned())], scene.now_ms());
+    let sources = vec![(name("ann"), "old".to_owned())];
+    let now_ms = scene.now_ms();
     scene.apply(BeginImport { sources, lists: Default::default(), site: None, by: "test".to_owned(), now_ms }.into());
     let file = FileStored { protocol: Protocol::Admin, condition: PutCondition::Imported, ..scene.file("pay.csv") };
     scene.store(file);
@@ -270,13 +275,14 @@ fn requested(scene: &mut Scene) -> TransferId {
     scene.hold_for_scanner();
     scene.set("ann", vec![StoredSetting::Links(Some(LinkPolicy::Staff))]);
     ask_for(scene, Protocol::Link);
-    let (now_ms, integration) =
-        (scene.now_ms(), Integration { kind: Integration::MAIL.to_owned(), ..Integration::default() });
+    let now_ms = scene.now_ms();
+    let integration = Integration { kind: Integration::MAIL.to_owned(), ..Integration::default() };
     scene.apply(PutIntegration { name: name("relay"), integration, expected_version: None, now_ms }.into());
     let parameters = [("Mail.server", "relay"), ("Gateway.publicUrl", "https://x"), ("Links.enabled", "true")];
     // The subfolder is named after the next version.
     for (parameter, value) in parameters.into_iter().cycle() {
-        let (name, value) = (parameter.to_owned(), Some(value.to_owned()));
+        let name = parameter.to_owned();
+        let value = Some(value.to_owned());
         let change = ParameterChange { name, node: None, value, expected_version: None };
         if scene.apply(Command::set_parameter(change, String::new(), now_ms)) == Outcome::Version(99) {
             break;
@@ -354,7 +360,8 @@ fn moved(scene: &mut Scene, account: Option<&str>, to: &str) {
 fn sample(scene: &mut Scene) -> TransferId {
     let transfer = scene.upload("pay.csv");
     let FileStored { path, blob, length, sha256, node, now_ms, .. } = scene.file("test/pay.csv");
-    let (mut copy, file) = (scene.state.clone(), FileSubject { path, blob, length, sha256, transfer });
+    let mut copy = scene.state.clone();
+    let file = FileSubject { path, blob, length, sha256, transfer };
     copy.begin_test_run(&name("ann"), TestSubject::Sample(file), Default::default(), node, now_ms).unwrap();
     let logs = |state: &State| {
         [state.transfers.digest(), state.tracking.feed().digest(), state.expectations.watches().digest()]
