@@ -32,6 +32,11 @@ impl Correction {
         Self { from_ms, to_ms, floor_ms, has_room }
     }
 
+    /// A correction that moves the dates after `floor_ms` by the whole difference.
+    pub(crate) fn after(from_ms: u64, to_ms: u64, floor_ms: u64) -> Self {
+        Self { from_ms, to_ms, floor_ms, has_room: true }
+    }
+
     pub(crate) fn is_forward(self) -> bool {
         self.to_ms > self.from_ms
     }

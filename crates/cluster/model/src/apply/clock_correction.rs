@@ -45,7 +45,7 @@ impl State {
 
     pub(super) fn set_clock_forward(&mut self, period: DoubtedPeriod, to_ms: u64) {
         let from_ms = self.header.clock_ms;
-        let correction = Correction { from_ms, to_ms, floor_ms: period.after_ms, has_room: true };
+        let correction = Correction::after(from_ms, to_ms, period.after_ms);
         self.queue.prolong_keys(to_ms - from_ms, period.after_ms);
         files::prolong_expiries(self, correction, period.after_event);
         self.correct_clock(correction);
