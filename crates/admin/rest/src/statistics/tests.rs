@@ -172,7 +172,7 @@ fn a_chart_that_counts_only_the_newest_files_says_so() {
         state.apply(&stored("bob", number, DAY_MS + number as u64 * HOUR_MS)).unwrap();
     }
     let records = Records { state: &state, history: &Default::default() };
-    let chart = |most| arrivals(records, (DAY_MS, HOUR_MS, most), CountedAccounts { scope: &Scope::All, only: None });
+    let chart = |most| arrivals(records, DAY_MS, HOUR_MS, most, CountedAccounts { scope: &Scope::All, only: None });
     assert_eq!((chart(3).0.len(), chart(3).1), (3, Vec::new()));
     let (steps, gaps) = chart(2);
     assert_eq!(
@@ -193,7 +193,7 @@ fn too_many_rows_are_refused_or_merged_without_a_loss() {
     assert_eq!(counted.keep_limit(), Err(TooManyRows { limit: ROWS_MAX }));
     counted.wanted.excess = ExcessRows::Merge;
     counted.keep_limit().unwrap();
-    let found = told(&state(), counted, Vec::new());
+    let found = statistics_of(&state(), counted, Vec::new());
     assert_eq!(found.per, "period");
     assert_eq!(found.items.len(), ROWS_MAX + 1);
     assert!(found.items.iter().all(|row| row.transfers.count == 2));

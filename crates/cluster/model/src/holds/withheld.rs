@@ -26,14 +26,15 @@ fn unpassed_route<'a>(state: &'a State, row: &'a Transfer) -> Option<&'a Route> 
     let rest = &route.steps[route.steps.iter().rposition(Step::is_check)?..];
     // Positions change with the route, so the proof is the report of a kind of step that occurs only after the checks.
     let count = |kind: &str| route.steps.iter().filter(|step| step.kind() == kind).count();
-    let is_only_later = |kind: &str| passing_steps(rest).filter(|step| step.kind() == kind).count() == count(kind);
+    let later = || passing_steps(rest).filter(|step| step.passes_file_on_in(state));
+    let is_only_later = |kind: &str| later().filter(|step| step.kind() == kind).count() == count(kind);
     let has_passed = row.steps.iter().any(|report| count(&report.kind) > 0 && is_only_later(&report.kind));
     (!has_passed).then_some(&**route)
 }
 
 /// No run delivers a rejected file, or a guest's file that no route asks for.
 fn is_barred(state: &State, row: &Transfer) -> bool {
-    row.is_rejected() || crate::links::is_unasked(state, row)
+    row.is_rejected() || crate::links::is_unrouted_guest_file(state, row)
 }
 
 pub(crate) fn inferred_bar(state: &State, row: &Transfer) -> Option<Bar> {
@@ -55,10 +56,10 @@ pub fn is_withheld(state: &State, transfer: TransferId, route: Option<&Route>) -
         return true;
     }
 
-    let delivers = || route.is_none_or(|route| passing_steps(&route.steps).next().is_some());
-    let Some(row) = state.transfer(transfer) else { return state.gate.is_unasked(transfer) && delivers() };
+    let delivers = || route.is_none_or(|route| passing_steps(&route.steps).any(|step| step.passes_file_on_in(state)));
+    let Some(row) = state.transfer(transfer) else { return state.gate.is_unrouted_guest_file(transfer) && delivers() };
     if state.formats().has(crate::Feature::DeliveryGate) && !state.gate.is_adopting() {
-        return crate::links::is_unasked(state, row) && delivers();
+        return crate::links::is_unrouted_guest_file(state, row) && delivers();
     }
     let evades_checks = |own: &Route| route.is_none_or(|route| checks(route) != checks(own));
     row.is_held() || ((is_barred(state, row) || unpassed_route(state, row).is_some_and(evades_checks)) && delivers())

@@ -22,7 +22,7 @@ pub struct GuestProof {
     /// The file's position in the link. `None` for an upload.
     position: Option<usize>,
     recipient: String,
-    is_of_staff: bool,
+    is_made_by_staff: bool,
 }
 
 /// A guest learns nothing about the account, the maker or the scanner.
@@ -54,7 +54,7 @@ impl GuestProof {
                 links::check_download(state, account, &link.maker, &one.file)
             }
             (Operation::Write { path, length }, _, Some(request)) => {
-                links::check_upload(state, account, (&link.maker, request), (path, *length))
+                links::check_upload(state, account, &link.maker, request, path, *length)
             }
             _ => Err(LinkRefusal::Over),
         }
@@ -84,7 +84,7 @@ impl GuestProof {
     }
 
     pub(crate) fn download(&self) -> Option<LinkDownload> {
-        Some(LinkDownload { grant: self.grant, position: self.position?, is_of_staff: self.is_of_staff })
+        Some(LinkDownload { grant: self.grant, position: self.position?, is_made_by_staff: self.is_made_by_staff })
     }
 }
 
@@ -93,14 +93,15 @@ impl Caller {
     pub fn of_guest(
         partners: &Arc<Partners>,
         state: &State,
-        (id, session): (GrantId, LoginSessionId),
+        id: GrantId,
+        session: LoginSessionId,
         position: Option<usize>,
         address: IpAddr,
     ) -> Result<Self, Problem> {
         let grant = grants::guest_grant(state, id, session, now_ms()).ok_or(LinkRefusal::Over)?;
         let login = grant.link().ok_or(LinkRefusal::Over)?.login();
-        let (recipient, is_of_staff) = (grant.recipient.clone(), login.is_none());
-        let proof = GuestProof { grant: id, session, position, recipient, is_of_staff };
+        let (recipient, is_made_by_staff) = (grant.recipient.clone(), login.is_none());
+        let proof = GuestProof { grant: id, session, position, recipient, is_made_by_staff };
         proof.link(state, &grant.account)?;
         let (login, client) = (login.unwrap_or(&grant.account).clone(), Client { protocol: Protocol::Link, address });
         Ok(Self::new(partners, state, login, client, Proof::Guest(Box::new(proof))))
