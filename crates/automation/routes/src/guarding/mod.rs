@@ -88,7 +88,7 @@ impl Examination<'_> {
 
     fn examine(&mut self, step: &GuardStep) -> GuardedFile {
         if step.holds_empty && self.values.files[self.index].file.length == 0 {
-            self.object::<()>("is empty");
+            self.add_objection::<()>("is empty");
         }
         for pair in &step.equal {
             self.compare(pair);
