@@ -89,6 +89,22 @@ impl State {
         }
     }
 
+    /// The innermost shared folder through which another account could read a file that `account` puts at this path.
+    pub(crate) fn share_around(&self, account: &AccountName, path: &FilePath) -> Option<OwnedPath<'static>> {
+        let at = self.place(account, path.as_str());
+        let mut folders = Vec::new();
+        for (_, row) in self.partners.groups_mentioning(Mention::account(at.owner.as_str())) {
+            for share in self.settings_of_group(row).own_shared_folders().iter().filter(|one| one.owner == at.owner) {
+                let has_reader = at.owner != *account || share.rights.contains(&Right::Read);
+                if has_reader && is_within(&at.path, share.folder.as_str()) {
+                    folders.push(share.folder.to_string());
+                }
+            }
+        }
+        let folder = folders.into_iter().max_by_key(String::len)?;
+        Some(OwnedPath { owner: at.owner, path: Cow::Owned(folder) })
+    }
+
     /// The account whose quota applies to the entry that `account` sees at this path.
     pub fn owner_of(&self, account: &AccountName, path: &str) -> AccountName {
         self.place(account, path).owner

@@ -10,6 +10,7 @@ use super::fallbacks::is_fallback_of_guard;
 use super::flights::{Flight, FlightKey, begin_flight, land, leave_out};
 use super::passage::{Departure, Passage, Recipient};
 use super::ruling::Ruling;
+use super::share_entries::departures_to_shares;
 use crate::holds::{self, HoldRequest};
 use crate::outcome::Outcome;
 use crate::queue::{self, EventEnd, EventRecord};
@@ -147,7 +148,18 @@ pub(crate) fn admit_change(
     change: &RunChange,
     now_ms: u64,
 ) -> Admission {
-    admit(state, event, step, now_ms, |passage| departures_of(passage, change))
+    let Some((passage, departures)) = departures_to_shares(state, event, step, change) else {
+        return admit(state, event, step, now_ms, |passage| departures_of(passage, change));
+    };
+    if state.runs.hold(event.id).is_some() {
+        return Err(STOPPED);
+    }
+    let ruling = Ruling::of(&passage, &departures, now_ms);
+    if ruling.is_open() {
+        return Ok(DeliveryPermit(departures.iter().filter_map(|one| passage.flight_of(one)).collect()));
+    }
+    let request = hold_request(&passage, &ruling);
+    Err(stop(state, event, step, ruling, &request))
 }
 
 /// For a `publish` step with the event's own file.

@@ -9,9 +9,9 @@ use crate::queue::EventRecord;
 use crate::routes::{self, Step};
 use crate::state::State;
 
-/// `None` stands for the accounts that the step chooses for each file.
+/// `None` stands for the accounts that the step chooses for each file, and for the members of shared folders.
 fn recipients_of(state: &State, account: &AccountName, step: &Step) -> Vec<Option<Recipient>> {
-    if let Some(recipient) = Recipient::named_by(step) {
+    if let Some(recipient) = Recipient::named_by(step).filter(|_| step.passes_file_on()) {
         return vec![Some(recipient)];
     }
     let destinations = step.destinations().into_iter().map(|(one, _)| one).chain(step.receiving_account());
@@ -31,6 +31,11 @@ fn listed_recipients(state: &State, event: &EventRecord) -> BTreeSet<Option<Reci
         for step in route.steps.iter().filter(|step| step.passes_file_on()) {
             recipients.extend(recipients_of(state, &run.account, step));
         }
+    }
+    let files = state.runs.work_files(run);
+    let accounts: BTreeSet<_> = files.iter().map(|one| &one.account).chain([&run.account]).collect();
+    if accounts.into_iter().any(|account| super::shares::has_share(state, account)) {
+        recipients.insert(None);
     }
     recipients
 }

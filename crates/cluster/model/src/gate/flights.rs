@@ -138,7 +138,10 @@ impl Passage<'_> {
         let key = self.key_at(departure.position);
         let recipient = departure.recipient.as_ref()?;
         let schedule = self.scheduled_work().cloned().filter(|_| !self.handles_failure());
-        let records_all = schedule.is_some() || is_fallback_of_guard(self.state, self.event, self.index);
+        // The guard may follow the step that shares the file.
+        let awaits_guard = matches!(recipient, Recipient::SharedFolder(_)) && self.event.route.has_guard();
+        let records_all =
+            schedule.is_some() || awaits_guard || is_fallback_of_guard(self.state, self.event, self.index);
         let mut files = self.transfers_at(key.position);
         files.retain(|file| self.state.gate.is_guarded(*file) || (records_all && !is_shared(*file)));
         let place = self.state.gate.flights.get(&key).and_then(|flight| flight.place);

@@ -13,6 +13,7 @@
 //! | `refusals` | failed sends of files without a guard |
 //! | `fallbacks` | the steps after `on-failure` |
 //! | `archives` | duplicates among unpacked files, and the members of a rejected archive |
+//! | `share_entries` | steps that deliver by writing into a shared folder |
 //! | `shares` | twins that other accounts may have downloaded |
 //! | `places` | paths at sites: the latest version, and the trigger that must follow |
 //! | `consent` | the effects of a release and of a rejection |
@@ -48,6 +49,7 @@ mod passage;
 mod places;
 mod refusals;
 mod ruling;
+mod share_entries;
 mod shares;
 pub(crate) mod snapshot;
 mod standing;
@@ -89,7 +91,7 @@ pub(crate) use lost_periods::{
 pub(crate) use old_fetches::{may_repeat_old_fetch, note_old_fetch, note_uncertain_download};
 pub(crate) use places::note_places;
 pub(crate) use refusals::has_failed_to_send;
-pub(crate) use shares::{collectable_twin, note_collectable_twin};
+pub(crate) use shares::{collectable_twin, note_collectable_repetition, note_collectable_twin};
 pub(crate) use standing::{Bar, note_results, note_selection};
 pub(crate) use uploads::{begin_upload, forget_upload};
 pub use uploads::{begun_upload, must_record_upload};

@@ -26,6 +26,8 @@ pub(super) enum Recipient {
     /// The digest of the URL, which may contain a secret.
     Webhook(u64),
     Program(String),
+    /// The digest of the owner and the path, which the staff of another unit may not see.
+    SharedFolder(u64),
 }
 
 impl Recipient {
@@ -55,6 +57,7 @@ impl fmt::Display for Recipient {
             Self::Account(name) => write!(formatter, "the account {name}"),
             Self::Webhook(_) => formatter.write_str("a webhook"),
             Self::Program(name) => write!(formatter, "the program {name}"),
+            Self::SharedFolder(_) => formatter.write_str("a shared folder"),
         }
     }
 }
@@ -98,11 +101,22 @@ pub(super) struct Passage<'a> {
 impl<'a> Passage<'a> {
     /// `None` if the step delivers nothing itself.
     pub(super) fn of(state: &'a State, event: &'a EventRecord, index: u32) -> Option<Self> {
-        let step = event.route.steps.get(index as usize).filter(|step| step.passes_file_on())?;
+        event.route.steps.get(index as usize).filter(|step| step.passes_file_on())?;
         let files = match state.runs.files().get(&event.id) {
             Some(files) => Cow::Borrowed(files.as_slice()),
             None => Cow::Owned(state.runs.work_files(event)),
         };
+        Self::with_files(state, event, index, files)
+    }
+
+    /// Like [`Self::of`], for any step of which the caller knows that it delivers.
+    pub(super) fn with_files(
+        state: &'a State,
+        event: &'a EventRecord,
+        index: u32,
+        files: Cow<'a, [WorkFile]>,
+    ) -> Option<Self> {
+        let step = event.route.steps.get(index as usize)?;
         if files.is_empty() || !crate::legacy::has_gate(state) || step.has_several_destinations() {
             return None;
         }

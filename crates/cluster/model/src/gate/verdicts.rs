@@ -285,7 +285,8 @@ pub fn is_withheld_from(state: &State, reader: &AccountName, file: &FileRecord) 
     };
     let holder = standing.and_then(|row| row.holders(state).next());
     let run = holder.or_else(|| state.queue.events_of_contents(file.blob).find(has_checks_ahead));
-    if run.is_none() && standing.is_none_or(|row| row.bar.is_none()) {
+    let is_unjudged = super::shares::is_shared_unjudged(&state.gate, file.identity());
+    if run.is_none() && !is_unjudged && standing.is_none_or(|row| row.bar.is_none()) {
         return false;
     }
     let uploader = state.transfer(file.transfer).map(|row| &row.account);

@@ -314,6 +314,7 @@ pub(crate) fn decide(state: &mut State, event: &EventRecord, step: u32, check: &
         gate::note_collectable_twin(&mut state.gate, event, twin);
     } else if !verdict.reasons.is_empty() {
         holds::hold_run(state, event, step, &request);
+        gate::note_collectable_repetition(state, event, &verdict.twins);
     }
     Ok(())
 }

@@ -166,7 +166,11 @@ fn change_held_run(state: &mut State, event: &EventRecord, command: &ChangeRun) 
 /// A `send` step records its files with their states.
 fn use_permit(state: &mut State, event: &EventRecord, change: &RunChange, permit: gate::DeliveryPermit) {
     match change {
-        RunChange::Publish { .. } | RunChange::Place { .. } | RunChange::Share { .. } => permit.deliver(state, event),
+        RunChange::Publish { .. }
+        | RunChange::Place { .. }
+        | RunChange::Share { .. }
+        | RunChange::ReleaseResults { .. }
+        | RunChange::Conclude(_) => permit.deliver(state, event),
         RunChange::Progress { .. } => permit.begin(state, event),
         _ => {}
     }

@@ -89,7 +89,11 @@ impl Runs {
 
     /// The size of the results that the current step has stored so far.
     pub fn held_result_bytes(&self, event: EventId) -> u64 {
-        self.results.range((event, 0)..=(event, u32::MAX)).map(|(_, one)| one.file.length).sum()
+        self.held_results(event).map(|one| one.file.length).sum()
+    }
+
+    pub(crate) fn held_results(&self, event: EventId) -> impl Iterator<Item = &WorkFile> {
+        self.results.range((event, 0)..=(event, u32::MAX)).map(|(_, one)| one)
     }
 }
 

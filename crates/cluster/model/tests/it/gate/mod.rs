@@ -9,6 +9,7 @@
 //! | `old_fetches` | the next version of a file that was fetched before the upgrade |
 //! | `reconciliation` | the facts that deliveries leave, and their sum for a period |
 //! | `senders` | files whose sender is gone, is not the run's account, or is unknown |
+//! | `shares` | steps that write into a shared folder |
 //! | `sites` | temporary files, refused files, and two sites for one folder |
 
 mod archives;
@@ -19,6 +20,7 @@ mod lost_periods;
 mod old_fetches;
 pub(crate) mod reconciliation;
 mod senders;
+mod shares;
 mod sites;
 
 use flotilla_model::*;

@@ -1,0 +1,98 @@
+//! Steps without an account that write into a shared folder.
+
+use super::*;
+use crate::account_settings::{group, with};
+
+/// `b` sees the folder `out` of `a` as `payments`.
+fn sharing(steps: Vec<Step>) -> State {
+    let mut state = cluster(steps);
+    let folders = StoredSetting::SharedFolders(vec![crate::shared_folders::shared("payments", "a", "out")]);
+    apply(&mut state, [group("readers", vec![folders]), with("b", vec![StoredSetting::Groups(vec![name("readers")])])]);
+    state
+}
+
+fn place(targets: &[&str], moves: bool) -> RunChange {
+    RunChange::Place { account: None, paths: targets.iter().copied().map(path).collect(), moves, replaces: false }
+}
+
+/// The guard has passed the file `pay1`.
+fn with_checked_payment() -> State {
+    let mut state = sharing(vec![action(ActionKind::Guard)]);
+    let id = payment(&mut state, 1);
+    ended(&mut state, id, WorkEnd::Done);
+    state
+}
+
+/// Proposes the changes of the event's last step, and returns whether the gate has let them pass.
+fn finishes(state: &mut State, id: EventId, changes: &[RunChange]) -> bool {
+    let is_open = changes.iter().all(|one| propose(state, id, one.clone()) != STOPPED);
+    ended(state, id, if is_open { WorkEnd::Done } else { WorkEnd::Returned });
+    reloaded(state);
+    is_open
+}
+
+#[test]
+fn each_way_into_a_share_needs_a_consent_for_a_second_copy() {
+    let originals = OriginalFate::Moved(vec![path("out/y")]);
+    let conclusion = Conclusion { originals, results: Some(vec![path("out/z")]), keep_ms: None };
+    for kind in [ActionKind::Copy, ActionKind::Move, ActionKind::Rename, ActionKind::Compress, ActionKind::Afterwards] {
+        let changes = |blob| match kind {
+            ActionKind::Compress => vec![result("out/y", blob), RunChange::ReleaseResults { inputs: Inputs::Left }],
+            ActionKind::Afterwards => vec![RunChange::Conclude(conclusion.clone())],
+            _ => vec![place(&["out/y"], kind != ActionKind::Copy)],
+        };
+        let mut state = with_checked_payment();
+        let first = batch(&mut state, action(ActionKind::Copy));
+        assert!(finishes(&mut state, first, &[place(&["out/x"], false)]));
+
+        let second = batch(&mut state, action(kind));
+        assert!(!finishes(&mut state, second, &changes(8)), "{kind:?}");
+        assert!(reason(&state, second).contains("would be delivered to a shared folder again"));
+        assert!(state.file(&name("b"), &path("payments/y")).is_none());
+        assert_eq!([0, 1].map(|copies| release(&mut state, second, copies)), [false, true], "{kind:?}");
+        assert!(finishes(&mut state, second, &changes(9)), "{kind:?}");
+    }
+}
+
+#[test]
+fn copies_outside_a_share_and_moves_within_it_are_no_deliveries() {
+    let mut steps = guarded_with(action(ActionKind::Copy));
+    steps.extend([action(ActionKind::Move), action(ActionKind::Rename)]);
+    let mut state = sharing(steps);
+    let id = payment(&mut state, 1);
+    let changes = [place(&["outside/x"], false), place(&["out/x"], true), place(&["out/y"], true)];
+    assert!(finishes(&mut state, id, &changes));
+    assert_eq!(gate::own_copies(&state, TransferId(1)), Some(1));
+}
+
+#[test]
+fn a_rejected_file_stays_unreadable_in_a_share_and_enters_it_in_no_archive() {
+    let mut state = with_checked_payment();
+    let twin = payment(&mut state, 2);
+    state.apply(&operate(twin, EventAction::Reject(decision(&state, twin, 0)))).unwrap();
+
+    let id = batch(&mut state, action(ActionKind::Compress));
+    propose(&mut state, id, result("out/all.zip", 9));
+    assert_eq!(propose(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Left }), STOPPED);
+
+    let id = batch(&mut state, action(ActionKind::Move));
+    assert!(finishes(&mut state, id, &[place(&["out/x", "out/y"], true)]));
+    let withheld = ["payments/x", "payments/y"].map(|file| state.withheld_in_share(&name("b"), file).is_some());
+    assert_eq!(withheld, [false, true]);
+}
+
+#[test]
+fn a_file_that_a_schedule_shares_before_its_guard_is_unreadable_until_then() {
+    let mut state = sharing(Vec::new());
+    let steps = [ActionKind::Schedule, ActionKind::Select, ActionKind::Move, ActionKind::Guard].map(action);
+    apply(&mut state, [stored("a", "pay1", 1, 1), route("a", "file.scheduled.s", steps.to_vec()), fire(Firing::Now)]);
+    let id = claimed(&mut state, 1, 1)[0];
+    let select = RunChange::Select { files: vec![(path("pay1"), BlobId(1))], adds: false };
+    let Command::Runs(ChangeRun(command)) = change_of(&state, id, select) else { unreachable!() };
+    apply(&mut state, [Command::Runs(ChangeRun(ChangeRun { step: 1, ..command }))]);
+
+    change(&mut state, id, place(&["out/x"], true));
+    assert!(state.withheld_in_share(&name("b"), "payments/x").is_some());
+    change(&mut state, id, RunChange::Guard(Box::new(with_id("1"))));
+    assert!(state.withheld_in_share(&name("b"), "payments/x").is_none());
+}
