@@ -135,8 +135,18 @@ fn is_read(state: &State, row: &super::Segment) -> bool {
         && state.tracking.feed_readers().values().all(|position| *position >= row.last)
 }
 
+/// Whether the log may have dropped the file's transfer before the history began.
+pub(crate) fn predates_history(state: &State, file: &crate::FileRecord) -> bool {
+    let limited_ms = state.history.stream_head(Stream::Transfers).limited_ms;
+    limited_ms > 0 && file.arrived_ms <= limited_ms && !file.is_imported()
+}
+
 /// Whether the history can be expected to have the transfer of one of the account's files.
 pub(crate) fn may_recall(state: &State, account: &crate::AccountName, file: &crate::FileRecord) -> bool {
     let is_recent = file.arrived_ms.saturating_add(retention_ms(state, Stream::Transfers)) > state.clock_ms();
-    state.history.is_begun() && is_recent && !file.is_imported() && !state.history.erasures().contains(account)
+    state.history.is_begun()
+        && is_recent
+        && !predates_history(state, file)
+        && !file.is_imported()
+        && !state.history.erasures().contains(account)
 }

@@ -108,6 +108,21 @@ fn is_settled_or_open(state: &State, row: &Transfer) -> bool {
     state.gate.is_refused(row.id) || (is_open && deliveries.iter().all(|one| one.status != DeliveryStatus::GivenUp))
 }
 
+/// The route that the final name of an upload would start, if its transfer had not been dropped before the history began.
+fn missed_route<'a>(
+    state: &'a State,
+    account: &'a AccountName,
+    from: &FilePath,
+    to: &FilePath,
+    file: &FileRecord,
+) -> Option<&'a Arc<Route>> {
+    let is_lost = crate::legacy::has_gate(state)
+        && crate::history::predates_history(state, file)
+        && state.transfer(file.transfer).is_none()
+        && crate::parameters::temporary_names(state).contain(from.file_name());
+    if is_lost { route_at(state, account, to, file) } else { None }
+}
+
 /// Refuses a new name that starts no route, if the file would look handed in although nothing delivers or lists it.
 pub(super) fn check_not_stranded(
     state: &State,
@@ -118,7 +133,9 @@ pub(super) fn check_not_stranded(
     file: &FileRecord,
 ) -> Result<(), Rejection> {
     let route = other_route(state, account, from, to, file);
-    let Some(route) = route.filter(|route| route.selector().is_some() && guards_or_delivers(route)) else {
+    let route =
+        route.filter(|route| route.selector().is_some()).or_else(|| missed_route(state, account, from, to, file));
+    let Some(route) = route.filter(|route| guards_or_delivers(route)) else {
         return Ok(());
     };
     let awaits_schedule = wait_for_run(state, account, to).is_some()

@@ -240,6 +240,29 @@ fn a_rename_starts_the_route_of_an_evicted_file_that_waits() {
 }
 
 #[test]
+fn a_final_name_is_refused_if_the_transfer_was_dropped_before_the_history_began() {
+    let mut state = crate::automation::cluster(Vec::new());
+    apply(&mut state, [set(MAX_TRANSFERS, 1)]);
+    upload(&mut state, 1..4);
+    assert!(state.transfer(TransferId(1)).is_none());
+    let rename = |from: &str, to: &str| {
+        Command::Files(MoveEntry(MoveEntry {
+            account: name("b"),
+            from: path(from),
+            to: path(to),
+            replaces: Replaces::Nothing,
+            now_ms: CREATED_MS,
+            expected: None,
+            source_sha256: None,
+        }))
+    };
+    let guarded = route("b", EventKind::FILE_RECEIVED, vec![action(ActionKind::Guard)]);
+    apply(&mut state, [rename("1", "pay.filepart"), begin(), guarded]);
+    let refusal = state.apply(&rename("pay.filepart", "pay")).unwrap_err();
+    assert!(refusal.to_string().contains("upload it there"), "{refusal}");
+}
+
+#[test]
 fn an_erasure_spares_a_running_transfer_and_later_records() {
     let mut state = cluster();
     let event = arrives(&mut state, "x", 1);
