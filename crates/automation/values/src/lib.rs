@@ -9,12 +9,13 @@
 //! | `xml_gaps`, `payments` | the elements that a sum would leave out |
 //! | `rows` | the fields of rows, and the conditions that choose rows |
 //! | `csv`, `records` | the rows of these formats |
-//! | `csv_totals`, `csv_outliers`, `line_layout` | the rows that would make a sum wrong |
+//! | `csv_totals`, `csv_outliers`, `csv_currencies`, `line_layout` | the rows that would make a sum wrong |
 //! | `remarks` | doubtful rows that do not fail the file |
 //! | `summed_rows` | the rows that went into each sum |
 //! | `error` | failures, and their positions |
 
 mod csv;
+mod csv_currencies;
 mod csv_outliers;
 mod csv_totals;
 mod decimal;

@@ -3,6 +3,7 @@
 
 use std::borrow::Cow;
 
+use crate::csv_currencies::FirstCurrencies;
 use crate::csv_outliers::OutlierSearch;
 use crate::csv_totals::{RowRole, TotalRows, is_summary};
 use crate::error::Mistake;
@@ -237,6 +238,7 @@ pub(crate) fn read(
 ) -> Result<Vec<Tally>, ReadError> {
     let mut tallies: Vec<Tally> = wanted.iter().map(|_| Tally::default()).collect();
     let mut searches: Vec<OutlierSearch> = wanted.iter().map(|_| OutlierSearch::default()).collect();
+    let mut currencies = vec![FirstCurrencies::default(); wanted.len()];
     // Only the next row shows whether a row is the last.
     let mut row = Row::empty();
     let mut next = Row::empty();
@@ -262,7 +264,8 @@ pub(crate) fn read(
             }
         }
         let mut is_settled = true;
-        for (((wanted, source), tally), search) in wanted.iter().zip(sources).zip(&mut tallies).zip(&mut searches) {
+        let values = wanted.iter().zip(sources).zip(&mut tallies).zip(&mut searches);
+        for (index, (((wanted, source), tally), search)) in values.enumerate() {
             let failed = |problem| ReadError::Value { name: wanted.name.clone(), position: row.position, problem };
             let is_taken = source.takes(rows, &row, is_first, !has_row, wanted).map_err(failed)?;
             let is_checked = wanted.is_total() && !wanted.takes_all_rows;
@@ -281,6 +284,9 @@ pub(crate) fn read(
             if is_kept && is_checked && may_have_titles && tally.is_empty() && source.required_texts().next().is_none()
             {
                 remarks.add(RowRemark::PossibleTitle, row.position);
+            }
+            if is_kept && is_csv && wanted.function == Function::Sum && currencies[index].differ_from(&row) {
+                remarks.add(RowRemark::OtherCurrency, row.position);
             }
             if is_kept {
                 source.add_match(rows, &row, wanted, tally);

@@ -219,3 +219,16 @@ fn a_sum_across_currencies_gets_a_remark() {
         assert_eq!(remarks.in_words().is_some(), has_remark, "{values} in {file}");
     }
 }
+
+#[test]
+fn a_sum_across_currencies_in_csv_gets_a_remark() {
+    for (values, second, has_remark) in
+        [("a=sum(c)", "USD", true), ("a=sum(c)", "EUR", false), ("a=sum(c[b=EUR])", "USD", false)]
+    {
+        let file = format!("a;b;c\nANN;EUR;10\nBOB;{second};900");
+        let mut remarks = RowRemarks::lenient();
+        reading(CSV, "", values).read_with_remarks(&mut file.as_bytes(), &mut remarks).unwrap();
+        let words = remarks.in_words().unwrap_or_default();
+        assert_eq!(words.contains("another currency"), has_remark, "{values} in {file}");
+    }
+}
