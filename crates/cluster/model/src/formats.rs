@@ -122,8 +122,7 @@ impl Member {
 impl State {
     /// The release whose formats the cluster uses.
     pub fn formats(&self) -> Release {
-        let set = self.parameters.effective(parameter_names::FORMATS, None).and_then(|row| Release::parse(&row.value));
-        set.unwrap_or_else(|| legacy::unrecorded_formats(self))
+        self.parameters.recorded_formats().unwrap_or_else(|| legacy::unrecorded_formats(self))
     }
 
     /// The earliest release whose nodes may join and connect.

@@ -18,6 +18,7 @@ mod temporary_names;
 use std::ops::Deref;
 
 use crate::correction::Correction;
+use crate::formats::Release;
 use crate::ids::NodeId;
 use crate::parameter_names;
 use crate::table::Table;
@@ -36,9 +37,20 @@ pub struct Parameters {
     /// Keyed by name and, for a node-specific value, the node's id.
     rows: Table<(String, Option<NodeId>), Parameter>,
     history: Table<u64, ParameterVersion>,
+    /// The parsed value of [`parameter_names::FORMATS`], which every command reads many times. Derived from `rows`.
+    formats: Option<Release>,
 }
 
 impl Parameters {
+    pub(crate) fn recorded_formats(&self) -> Option<Release> {
+        self.formats
+    }
+
+    /// Call this after a value of the cluster was set or removed.
+    fn index_formats(&mut self) {
+        self.formats = self.effective(parameter_names::FORMATS, None).and_then(|row| Release::parse(&row.value));
+    }
+
     pub(crate) fn has_draft_inputs(&self, copy: &Self) -> bool {
         self.rows.has_rows_of(&copy.rows) && self.history.has_rows_of(&copy.history)
     }

@@ -57,6 +57,8 @@ impl Parameters {
                 self.rows.remove(&key);
             }
         }
+        self.index_formats();
+
         let row = ParameterVersion {
             name: change.name.clone(),
             node: change.node,
@@ -108,6 +110,7 @@ impl Parameters {
 
     pub(crate) fn unset_without_history(&mut self, name: &str) {
         self.rows.remove(&(name.to_owned(), None));
+        self.index_formats();
     }
 }
 
@@ -150,6 +153,7 @@ fn check_parameter(state: &State, change: &ParameterChange) -> Result<(), Reject
 pub(crate) fn set_without_history(state: &mut State, name: &str, value: String, changed_by: &str, changed_ms: u64) {
     let row = Parameter { value, version: state.next_version(), changed_by: changed_by.to_owned(), changed_ms };
     state.parameters.rows.insert((name.to_owned(), None), row);
+    state.parameters.index_formats();
 }
 
 /// The parameter that holds the time at which this maximum age was switched on. `None` for other parameters.

@@ -43,6 +43,16 @@ fn snapshot_head(state: &State) -> SnapshotHead {
 }
 
 #[test]
+fn the_formats_follow_their_parameter_and_survive_a_snapshot() {
+    let mut state = cluster(["0.11.0"; 3]);
+    for release in [Release::PREVIOUS, Release::newest()] {
+        state = with_parameter(state, parameter_names::FORMATS, &release.to_string());
+        let read = State::decode_snapshot(&mut crate::snapshots::encoded(&state).as_slice()).unwrap();
+        assert_eq!([state.formats(), read.formats()], [release; 2]);
+    }
+}
+
+#[test]
 fn commands_of_the_previous_release_do_not_wait_for_the_end_of_an_upgrade() {
     let with_setting = |setting| {
         Command::Partners(PutAccount(PutAccount { settings: vec![setting], ..PutAccount::new(name("a"), CREATED_MS) }))
