@@ -234,5 +234,5 @@ pub(super) fn remove_administrator(state: &mut State, name: &AccountName) -> Res
 }
 
 pub(crate) fn administrator_named<'a>(state: &'a State, name: &str) -> Option<&'a Administrator> {
-    state.administrators.get(&AccountName::parse(name).ok()?)
+    state.administrators.find(|key| key.as_str().cmp(name))
 }
