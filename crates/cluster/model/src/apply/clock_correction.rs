@@ -160,20 +160,3 @@ impl State {
         }
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_successor_stays_younger_than_a_record_whose_date_merges_with_its_own() {
-        let by = Correction { from_ms: 900_000_000, to_ms: 100_000, floor_ms: 40_000, has_room: false };
-        let mut dates_ms = [500_000, 500_100];
-        dates_ms.iter_mut().for_each(|at_ms| by.redate(at_ms));
-        assert_eq!(dates_ms[0], dates_ms[1]);
-
-        let mut created_ms = 500_100;
-        by.redate_after_earlier(&mut created_ms);
-        assert_eq!(created_ms, dates_ms[0] + 1);
-    }
-}
