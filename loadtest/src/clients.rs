@@ -46,7 +46,7 @@ where
                 work(Arc::clone(&client), number).await?;
                 let done = number + 1;
                 let took = begun.elapsed();
-                if done % portion == 0 && took >= MOMENT {
+                if done.is_multiple_of(portion) && took >= MOMENT {
                     progress(format!("{done} {what} of {count}, {:.0}/s", done as f64 / took.as_secs_f64()));
                 }
             }

@@ -460,7 +460,7 @@ fn drawn_command(state: &State, kind: u8, pick: usize, new: u128) -> Option<Comm
             account: None,
             paths: vec![path(file); state.runs.work_files(leased?).len()],
             moves: even,
-            replaces: pick % 3 == 0,
+            replaces: pick.is_multiple_of(3),
         }),
         6 => change(if even { RunChange::Delete } else { fetched(pick as u8 % 2, new) }),
         7 => change(RunChange::Select { files: vec![(path(file), BlobId(blob))], adds: even }),
@@ -478,7 +478,7 @@ fn drawn_command(state: &State, kind: u8, pick: usize, new: u128) -> Option<Comm
         }
         11 => Some(operate(
             event?.id,
-            if even { EventAction::Cancel } else { EventAction::Retry { steps: (pick % 3 == 0).then(Vec::new) } },
+            if even { EventAction::Cancel } else { EventAction::Retry { steps: (pick.is_multiple_of(3)).then(Vec::new) } },
         )),
         12 => Some(Command::Files(EndQuarantine { blob: BlobId(blob), releases: even })),
         13 => Some(Command::Queue(ResubmitTransfer {
