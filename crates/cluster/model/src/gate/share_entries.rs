@@ -4,6 +4,8 @@ use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use super::copies::DeliveryKey;
+use super::objection::Objection;
 use super::passage::{Departure, Passage, Recipient};
 use super::short_digest_of;
 use super::standing::Bar;
@@ -148,4 +150,32 @@ pub(super) fn departures_to_shares<'a>(
         }
     }
     (!departures.is_empty()).then_some((passage, departures))
+}
+
+/// The twin, or the file itself, that the shared folder had before this recorded delivery.
+fn repeated_file(state: &State, event: &EventRecord, key: &DeliveryKey) -> Option<TransferId> {
+    let gate = &state.gate;
+    let had = |file: TransferId| {
+        // One run may bring two twins. The older file then counts as the first.
+        gate.records_at(file, &key.recipient).any(|record| file < key.file || record.times_before(event.run_id()) > 0)
+    };
+    let twin = gate.twins_of(key.file).into_iter().find(|twin| !gate.are_lookalikes(key.file, *twin) && had(*twin));
+
+    // Without a consent, an earlier record belongs to another part of the file.
+    let mut consents = gate.standings.get(&key.file)?.consents.iter();
+    let is_released =
+        consents.any(|one| matches!(one, Objection::Copies { recipient, .. } if *recipient == key.recipient));
+    twin.or((is_released && had(key.file)).then_some(key.file))
+}
+
+/// Reports repetitions to the reconciliation. `delivered` has the new records of one command, each with its step.
+pub(super) fn note_repetitions(state: &mut State, event: &EventRecord, delivered: &[(u32, DeliveryKey)]) {
+    let mut seen = BTreeSet::new();
+    for (step, key) in delivered {
+        if let Some(earlier) = repeated_file(state, event, key)
+            && seen.insert(key.file)
+        {
+            crate::reconciliation::note_shared_repetition(state, event, *step, key.file, earlier);
+        }
+    }
 }

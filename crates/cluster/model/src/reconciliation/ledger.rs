@@ -228,7 +228,9 @@ impl<'a> FileLedger<'a> {
 
     fn add_copy(&mut self, fact: &Fact, handover: &'a Handover, obligation: usize, at_ms: u64) -> u32 {
         let earlier = self.earlier_copies(handover, self.obligations[obligation].occasion);
-        let count = earlier.max(u32::from(handover.twin.is_some())) + 1;
+        // Only the repetitions in a shared folder are recorded.
+        let follows_copy = handover.twin.is_some() || handover.destination == Addressee::Mailbox;
+        let count = earlier.max(u32::from(follows_copy)) + 1;
         let is_certain = matches!(fact.kind, FactKind::Arrived(_));
         let work = Some((handover.run, handover.id.step));
         let is_vouched = is_certain && fact.by.is_some();

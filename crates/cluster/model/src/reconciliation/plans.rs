@@ -26,7 +26,7 @@ fn deliveries_from(state: &State, account: &AccountName, route: &Route, first: u
     found
 }
 
-fn owed(event: &EventRecord, occasion: Occasion, steps: Vec<(u32, Addressee)>) -> FactKind {
+pub(super) fn owed(event: &EventRecord, occasion: Occasion, steps: Vec<(u32, Addressee)>) -> FactKind {
     FactKind::Owed(Box::new(DeliveryPlan { run: event.id, account: Some(event.account.clone()), occasion, steps }))
 }
 

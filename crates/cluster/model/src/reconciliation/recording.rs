@@ -208,9 +208,17 @@ impl Transfer {
     /// Adds what only the row knows.
     fn with_details(&self, mut fact: Fact) -> Fact {
         fact.at_ms = fact.at_ms.max(self.last_fact_ms().unwrap_or(self.stored_ms));
+        // A repetition in a shared folder is owed only after its release.
+        if matches!(&fact.kind, FactKind::Owed(plan) if matches!(plan.steps[..], [(_, Addressee::Mailbox)])) {
+            let release =
+                self.holds().iter().filter_map(|hold| hold.decision.clone()).rfind(|decision| decision.is_release);
+            fact.by =
+                release.map(|one| Box::new(Decider { by: one.by, approved_by: one.approved_by, comment: one.comment }));
+        }
         match &mut fact.kind {
             FactKind::Owed(plan) if plan.account.as_ref() == Some(&self.account) => plan.account = None,
             FactKind::Read(kept) if kept.account.as_ref() == Some(&self.account) => kept.account = None,
+            FactKind::Arrived(shared) if shared.destination == Addressee::Mailbox => shared.sha256 = self.sha256,
             FactKind::Arrived(late) if late.run == NO_RUN => {
                 let sent = self.facts().iter().rev().find_map(|known| match &known.kind {
                     FactKind::Doubted(one) if one.id.event == late.id.event && one.name == late.name => {

@@ -1,5 +1,6 @@
 //! Steps without an account that write into a shared folder.
 
+use super::reconciliation::{counts, so_far};
 use super::*;
 use crate::account_settings::{group, with};
 
@@ -51,6 +52,7 @@ fn each_way_into_a_share_needs_a_consent_for_a_second_copy() {
         assert!(state.file(&name("b"), &path("payments/y")).is_none());
         assert_eq!([0, 1].map(|copies| release(&mut state, second, copies)), [false, true], "{kind:?}");
         assert!(finishes(&mut state, second, &changes(9)), "{kind:?}");
+        assert_eq!(counts(&so_far(&state)), [0, 2, 1, 1, 0, 0], "{kind:?}");
     }
 }
 
@@ -95,4 +97,17 @@ fn a_file_that_a_schedule_shares_before_its_guard_is_unreadable_until_then() {
     assert!(state.withheld_in_share(&name("b"), "payments/x").is_some());
     change(&mut state, id, RunChange::Guard(Box::new(with_id("1"))));
     assert!(state.withheld_in_share(&name("b"), "payments/x").is_none());
+}
+
+#[test]
+fn a_released_twin_in_a_share_counts_as_delivered_again() {
+    let mut state = sharing(guarded_with(action(ActionKind::Copy)));
+    let first = payment(&mut state, 1);
+    assert!(finishes(&mut state, first, &[place(&["out/x"], false)]));
+    let second = payment(&mut state, 2);
+    assert!(release(&mut state, second, 1) && finishes(&mut state, second, &[place(&["out/y"], false)]));
+
+    let result = so_far(&state);
+    assert_eq!(counts(&result), [0, 2, 1, 1, 0, 0]);
+    assert_eq!(result.exceptions[0].earlier, Some(TransferId(1)));
 }
