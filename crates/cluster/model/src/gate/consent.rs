@@ -355,9 +355,13 @@ pub(crate) fn note_rejection(state: &mut State, event: &EventRecord, bar: Option
     for file in track(state, event) {
         state.gate.change_standing(file, |row| {
             row.holds.retain(|hold| hold.event != event.id);
-            row.consents.clear();
+            row.consents.retain(Objection::is_listing);
             row.bar = bar.filter(|_| held.contains(&file) && !is_shared(file)).or(row.bar);
         });
+        let rejected = state.gate.standings.get(&file).filter(|row| held.contains(&file) && !row.has_left);
+        if let Some(late) = rejected.and_then(|row| row.late_twin) {
+            crate::recovery::note_rejected_repetition(state, file, late);
+        }
     }
 }
 

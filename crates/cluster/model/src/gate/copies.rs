@@ -335,9 +335,8 @@ pub(crate) fn end_run(state: &mut State, event: &EventRecord, end: EventEnd) {
             state.gate.change_standing(file, |row| {
                 // A schedule that leaves its file in the folder asks about a recovery only once.
                 let is_answered = is_completed && !row.is_guarded;
-                row.consents.retain(|one| {
-                    is_answered && matches!(one, Objection::LostPeriod { .. } | Objection::Listed { .. })
-                });
+                row.consents
+                    .retain(|one| one.is_listing() || (is_answered && matches!(one, Objection::LostPeriod { .. })));
                 row.repeated_parts = None;
                 row.is_processed |= is_completed && !event.is_resend();
             });

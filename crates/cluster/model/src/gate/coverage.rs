@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::objection::Objection;
 use super::passage::{Passage, Recipient};
+use super::standing::Standing;
 use crate::names::AccountName;
 use crate::queue::EventRecord;
 use crate::routes::{self, Step};
@@ -57,14 +58,32 @@ pub(super) fn released_recipients(state: &State, event: &EventRecord) -> BTreeSe
     if follows_recovery(state) { listed_recipients(state, event) } else { BTreeSet::new() }
 }
 
+impl Objection {
+    /// Whether this consent only records that a recipient was asked. It permits nothing by itself, and outlasts its run.
+    pub(super) fn is_listing(&self) -> bool {
+        matches!(self, Self::Listed { .. })
+    }
+}
+
 impl Passage<'_> {
+    fn is_listed(&self, doubt: u64, consents: &BTreeSet<Objection>) -> bool {
+        let mut recipients = recipients_of(self.state, &self.run.account, self.step).into_iter();
+        recipients.all(|recipient| consents.contains(&Objection::Listed { doubt, recipient }))
+    }
+
+    /// Whether a finished run has ended this [doubt](Objection::recovery_doubt). A released run does so only for the listed recipients.
+    pub(super) fn is_settled(&self, doubt: u64, standing: &Standing) -> bool {
+        let is_of_doubt = |one: &Objection| matches!(one, Objection::Listed { doubt: own, .. } if *own == doubt);
+        standing.is_processed
+            && (!standing.consents.iter().any(is_of_doubt) || self.is_listed(doubt, &standing.consents))
+    }
+
     /// Whether a person has overruled the objection. After a recovery, the hold must also have listed this step's recipient.
     pub(super) fn is_overruled(&self, objection: &Objection, consents: &BTreeSet<Objection>) -> bool {
         if !consents.contains(objection) {
             return false;
         }
         let Some(doubt) = objection.recovery_doubt().filter(|_| follows_recovery(self.state)) else { return true };
-        let mut recipients = recipients_of(self.state, &self.run.account, self.step).into_iter();
-        recipients.all(|recipient| consents.contains(&Objection::Listed { doubt, recipient }))
+        self.is_listed(doubt, consents)
     }
 }

@@ -182,7 +182,7 @@ impl Judge<'_> {
             }
         }
 
-        if standing.is_some_and(|row| row.may_be_refetched && !row.is_processed) {
+        if standing.is_some_and(|row| row.may_be_refetched && !self.passage.is_settled(period.continued_ms, row)) {
             self.add_objection(departure.position, file, Objection::LostPeriod { until_ms: period.continued_ms });
         } else if self.passage.predates(period, departure.position, file) {
             // A person has ordered a new run of the file itself, and a receiver recognises the key of an old one.
@@ -191,9 +191,10 @@ impl Judge<'_> {
             if guarded.is_some() || !is_harmless {
                 self.add_objection(departure.position, file, Objection::LostPeriod { until_ms: period.continued_ms });
             }
-        } else if let Some(standing) = guarded.filter(|row| !row.is_processed)
+        } else if let Some(standing) = guarded
             && let Some(doubt) =
                 standing.sender.iter().chain([&run.account]).find_map(|one| recovery::lost_memory_of(state, one))
+            && !self.passage.is_settled(doubt.continued_ms, standing)
             && standing.was_compared_with(doubt.continued_ms)
         {
             let objection = Objection::LostMemory { from_ms: doubt.left_ms, until_ms: doubt.continued_ms };

@@ -203,7 +203,8 @@ impl Judge<'_> {
         }
         // A guard that remembers files has compared the two itself.
         let is_compared = standing.is_guarded && standing.kept_until_ms > standing.since_ms;
-        if let Some(twin) = standing.late_twin.filter(|_| !is_compared && !standing.is_processed) {
+        if let Some(twin) = standing.late_twin.filter(|twin| !is_compared && !self.passage.is_settled(twin.0, standing))
+        {
             self.add_objection(position, file, Objection::LateTwin { file: twin });
         }
         if standing.is_withdrawn {

@@ -217,7 +217,7 @@ fn is_stopped_before_guard(state: &State, account: &AccountName, file: &FileReco
 
 fn withdraw(state: &mut State, account: &AccountName, file: &FileRecord) {
     let standing = state.gate.standings.get(&file.identity()).filter(|row| row.sender.as_ref() == Some(account));
-    let is_open = standing.is_some_and(|row| !row.is_processed || !row.consents.is_empty())
+    let is_open = standing.is_some_and(|row| !row.is_processed || row.consents.iter().any(|one| !one.is_listing()))
         || is_stopped_before_guard(state, account, file);
     let will_be_guarded = |event: &EventRecord| event.account == *account && event.route.has_guard();
     if (is_open || state.queue.events_of_contents(file.blob).any(will_be_guarded)) && has_gate(state) {

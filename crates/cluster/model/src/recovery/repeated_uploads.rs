@@ -21,6 +21,11 @@ fn is_current(state: &State, record: &LateRecord) -> bool {
     state.header.clock_ms < record.source.saturating_add(REMEMBERED_MS)
 }
 
+fn remember(state: &mut State, key: LateKey) {
+    let record = LateRecord { source: state.header.clock_ms, placed: 0, removed: 0, remarks: Vec::new() };
+    state.recovery.late.restored.insert(key, record);
+}
+
 /// Call this before the change's effects. `last_shared` is the newest transfer that both sites had.
 pub(super) fn remember_uploads(state: &mut State, change: &LateChange, last_shared: TransferId) {
     let is_repeated = change.remarks.iter().any(|remark| matches!(remark, LateRemark::SentAgain(_)));
@@ -32,9 +37,7 @@ pub(super) fn remember_uploads(state: &mut State, change: &LateChange, last_shar
         let row = &transfer.row;
         let is_late = row.id > last_shared || state.transfer(row.id).is_some_and(|own| is_temporary(state, &own.path));
         if is_late && row.length > 0 && row.brought_contents() && !is_temporary(state, &row.path) {
-            let key = LateKey::Repeatable(row_digest(&row.account, &row.sha256), row.id);
-            let record = LateRecord { source: state.header.clock_ms, placed: 0, removed: 0, remarks: Vec::new() };
-            state.recovery.late.restored.insert(key, record);
+            remember(state, LateKey::Repeatable(row_digest(&row.account, &row.sha256), row.id));
         }
     }
 }
@@ -58,6 +61,13 @@ pub(crate) fn note_repeated_upload(state: &mut State, arrival: &Arrival<'_>) {
         if !is_temporary(state, arrival.path) {
             state.recovery.late.restored.remove(&LateKey::Repeatable(digest, late));
         }
+    }
+}
+
+/// Expects another repetition of `late`, because the sender of a rejected file is likely to try again.
+pub(crate) fn note_rejected_repetition(state: &mut State, file: TransferId, late: TransferId) {
+    if let Some(digest) = state.transfer(file).map(|row| row_digest(&row.account, &row.sha256)) {
+        remember(state, LateKey::Repeatable(digest, late));
     }
 }
 

@@ -381,3 +381,15 @@ fn a_release_covers_only_the_destinations_that_its_hold_has_listed() {
         assert_eq!(gate::is_closed(&state, event(&state, id), 2, 0), is_held);
     }
 }
+
+#[test]
+fn a_released_upload_is_held_again_before_a_later_run_takes_it_elsewhere() {
+    let mut state = cluster(guarded_with(send()));
+    apply(&mut state, [from_copies(1)]);
+    let id = payment(&mut state, 1);
+    assert!(!deliver(&mut state, id));
+    assert!(release(&mut state, id, 1) && deliver(&mut state, id));
+
+    let id = batch(&mut state, crate::golden::command_step(true, false));
+    assert!(gate::is_closed(&state, event(&state, id), 2, 0));
+}

@@ -104,3 +104,26 @@ fn an_unguarded_upload_that_is_repeated_after_the_restore_is_held_once() {
         assert_eq!(gate::is_closed(&state, event, 0, 0), is_held, "{file}");
     }
 }
+
+#[test]
+fn a_rejected_repetition_of_a_late_upload_is_held_again() {
+    let send = Step::Action { kind: ActionKind::Send, settings: r#"{"type":"send","site":"bank"}"#.to_owned() };
+    let mut sites = Sites::parting_at(cluster(vec![send]), &[]);
+    upload(&mut sites.old, "a", "wages", 2, 2);
+    let late = claimed(&mut sites.old, 1, 1)[0];
+    sends(&mut sites.old, late, &[(0, InDoubt)]);
+    sends(&mut sites.old, late, &[(0, Delivered)]);
+    ended(&mut sites.old, late, WorkEnd::Done);
+    sites.restore();
+
+    let state = &mut sites.new;
+    let node = state.servers()[0].0;
+    for blob in [3, 4] {
+        upload(state, "a", &format!("again{blob}"), blob, 2);
+        let event = claimed(state, node, 1)[0];
+        change(state, event, RunChange::AskGate { now_ms: CREATED_MS });
+        let attempt = state.runs.hold(event).unwrap().attempt;
+        ended(state, event, WorkEnd::Returned);
+        apply(state, [crate::holds::reject(event, attempt)]);
+    }
+}
