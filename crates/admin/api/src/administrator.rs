@@ -50,6 +50,9 @@ pub struct AdministratorView {
     /// A second factor is required, and the administrator can do nothing but set one up.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub must_enrol_second_factor: bool,
+    /// The effects on other people's logins if this person were disabled. Only for an administrator who reads a colleague's entry.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub if_disabled: Vec<String>,
 }
 
 impl AdministratorView {

@@ -53,4 +53,7 @@ pub struct ApiTokenView {
     /// When the token was last used, as seen by the responding node since it started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_used_at: Option<Timestamp>,
+    /// The token is refused because former staff may hold it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_refused: bool,
 }

@@ -120,6 +120,8 @@ pub(crate) enum AdministratorCommand {
         name: String,
     },
     /// Disable an administrator, ending their sessions and API tokens. The last user with the administrator role cannot be disabled.
+    ///
+    /// Passwords, keys and tokens that they have set for others can stop working. 'flotilla admin show NAME' lists them beforehand.
     Disable {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -388,6 +390,7 @@ fn one(row: &AdministratorView) -> String {
         .into_iter()
         .chain(expiry)
         .chain(files)
+        .chain(row.if_disabled.iter().map(|effect| ("if disabled", effect.clone())))
         .map(|(name, text)| format!("{name:<15}{text}"))
         .collect::<Vec<_>>()
         .join("\n")

@@ -93,7 +93,7 @@ fn table_of(rows: &[ApiTokenView]) -> Table {
             row.name.clone(),
             row.owner.clone(),
             row.role.name().to_owned(),
-            or_dash(row.expires_at),
+            if row.is_refused { "refused: former staff may hold it".to_owned() } else { or_dash(row.expires_at) },
             or_dash(row.last_used_at),
             row.description.clone(),
         ]

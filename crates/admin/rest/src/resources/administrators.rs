@@ -77,7 +77,10 @@ pub async fn show(
     if caller.name != name.as_str() {
         caller.require_auditor()?;
     }
-    let document = describe(find(&state, &name)?, &state, now_ms());
+    let mut document = describe(find(&state, &name)?, &state, now_ms());
+    if caller.name != name.as_str() && caller.require_administrator().is_ok() {
+        document.if_disabled = flotilla_model::approvals::remedies_if_disabled(&state, &name);
+    }
     Ok(Tagged { version: document.version, document })
 }
 
@@ -392,6 +395,7 @@ fn describe(row: &Administrator, state: &State, now_ms: u64) -> AdministratorVie
         needs_new_password: row.needs_new_password(),
         has_password_expired: has_password_expired(state, row, now_ms),
         must_enrol_second_factor: must_enrol(state, row),
+        if_disabled: Vec::new(),
         has_second_factor: state.administrators.second_factor(&row.name).is_some(),
         groups: state.administrators.delegated_groups(&row.name).iter().map(ToString::to_string).collect(),
         accounts: (row.role == AdministratorRole::Delegate)

@@ -39,8 +39,11 @@ pub(super) fn add(routes: &mut Routes) {
 
 pub async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<ApiTokenView>> {
     let state = admin.view().state;
-    let describe =
-        |(hash, token)| ApiTokenView { last_used_at: admin.api_token_use().of(hash).map(from_ms), ..described(token) };
+    let describe = |(hash, token)| ApiTokenView {
+        last_used_at: admin.api_token_use().of(hash).map(from_ms),
+        is_refused: flotilla_model::grants::is_token_of_leaver(&state, token),
+        ..described(token)
+    };
     let mut items: Vec<ApiTokenView> = state.administrators.api_tokens().iter().map(describe).collect();
     items.sort_by(|left, right| left.name.cmp(&right.name));
     web::Json(Page { items, next_cursor: None })
@@ -175,5 +178,6 @@ fn described(token: &ApiToken) -> ApiTokenView {
         created_at: from_ms(token.created_ms),
         expires_at: token.expires_ms.map(from_ms),
         last_used_at: None,
+        is_refused: false,
     }
 }

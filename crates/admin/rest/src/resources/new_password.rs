@@ -34,7 +34,7 @@ pub(super) async fn check_keeps_makers(
     let known = grants::password_known_to_others(&admin.view().state, owner, &caller.name, &credential);
     match admin.parts().passwords.check_unused(known.into_iter().collect(), password).await {
         Err(error @ CredentialError::UsedBefore) => Err(ApiError::from(error)
-            .remedy("another administrator knows this password: choose a new one, or omit it to keep the current one")),
+            .remedy("another administrator knows this password: choose a new one")),
         other => Ok(other?),
     }
 }

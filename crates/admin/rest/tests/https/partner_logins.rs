@@ -106,6 +106,7 @@ async fn a_login_that_a_leaver_closes_is_reported_until_an_administrator_decides
     let dora = harness.with_password("dora", PASSWORD);
     dora.put_account("ann", &document(json!({"password": "violet tractor marmalade"})), None).await.unwrap();
     assert_eq!(states(&root, "ann").await, [LoginState::Enabled]);
+    assert!(root.administrator("dora").await.unwrap().if_disabled.concat().contains("password of ann"));
 
     let demotion = root.put_administrator("dora", &document(json!({"role": "auditor"}))).await.unwrap();
     let removal = root.delete_administrator("dora").await.unwrap();
@@ -122,6 +123,29 @@ async fn a_login_that_a_leaver_closes_is_reported_until_an_administrator_decides
     root.set_parameter("Access.keepLeaverCredentials", Some("administrator:dora"), None).await.unwrap();
     assert_eq!(states(&root, "ann").await, [LoginState::Enabled]);
     assert_eq!(reported().await, None);
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_token_that_a_leaver_may_hold_is_announced_and_then_marked() {
+    let harness = upgraded().await;
+    let root = harness.local();
+    for parameter in ["Access.refuseLeaverCredentials", "Access.keepPasswordAuthors"] {
+        root.set_parameter(parameter, Some("true"), None).await.unwrap();
+    }
+    let person = document(json!({"password": PASSWORD, "role": "administrator"}));
+    root.put_administrator("dora", &person).await.unwrap();
+    root.put_administrator("erin", &person).await.unwrap();
+    harness.with_password("dora", PASSWORD).put_administrator("finn", &person).await.unwrap();
+    let token = document(json!({"name": "robot", "role": "auditor"}));
+    harness.with_password("finn", PASSWORD).create_api_token(&token).await.unwrap();
+
+    let announced = root.administrator("dora").await.unwrap().if_disabled;
+    assert!(announced.concat().contains("API token robot"), "{announced:?}");
+    assert!(!root.api_tokens().await.unwrap()[0].is_refused);
+
+    assert_eq!(root.set_administrator_enabled("dora", false).await.unwrap().remedies, announced);
+    assert!(root.api_tokens().await.unwrap()[0].is_refused);
     harness.stop().await;
 }
 

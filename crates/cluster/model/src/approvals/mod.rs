@@ -73,7 +73,7 @@ pub use requested_files::contents_in_words;
 pub use rights::{EffectNeed, is_permitted_to_provider, judge_effects, lacks_file_right};
 pub(crate) use safeguards::RequestNotes;
 pub use scim_holders::ScimHolders;
-pub use still_valid::kept_by_request;
+pub use still_valid::{kept_by_request, remedies_if_disabled};
 
 /// Starts the credential of a caller who has a node's folder, and therefore no name.
 pub const LOCAL_CREDENTIAL: &str = "local token";

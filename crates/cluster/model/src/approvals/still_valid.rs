@@ -4,8 +4,8 @@ use super::lock_outs::credentials_at_reset;
 use crate::grants::{kept_credentials, kept_in_words, left_by, remedies_after};
 use crate::names::LoginName;
 use crate::{
-    AccountName, AdministratorRole, Command, PutAccount, PutAdministrator, RemoveAdministrator,
-    SetAdministratorEnabled, State,
+    AccountName, AdministratorRole, Command, LastAdministrator, PutAccount, PutAdministrator, Rejection,
+    RemoveAdministrator, SetAdministratorEnabled, State,
 };
 
 fn reset_owner(state: &State, command: &Command) -> Option<LoginName> {
@@ -33,6 +33,21 @@ fn leaver_in<'a>(state: &State, command: &'a Command) -> Option<&'a AccountName>
         }
         _ => None,
     }
+}
+
+/// The remedies that disabling this administrator would call for, or the reason why it would be refused. Empty for the last one.
+pub fn remedies_if_disabled(state: &State, name: &AccountName) -> Vec<String> {
+    let disable = SetAdministratorEnabled { name: name.clone(), is_enabled: false, now_ms: state.header.clock_ms };
+    let mut after = state.clone();
+    if let Err(rejection) = after.dispatch(&Command::Administrators(disable)) {
+        let is_last = rejection == Rejection::from(LastAdministrator);
+        return if is_last { Vec::new() } else { vec![rejection.to_string()] };
+    }
+
+    let earlier = remedies_after(state, name.as_str());
+    let mut remedies = remedies_after(&after, name.as_str());
+    remedies.retain(|remedy| !earlier.contains(remedy));
+    remedies
 }
 
 /// One remark for each such owner or leaver. `None` if the request has neither, or cannot be approved.
