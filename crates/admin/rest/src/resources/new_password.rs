@@ -33,8 +33,9 @@ pub(super) async fn check_keeps_makers(
     let credential = caller.credential.to_string();
     let known = grants::password_known_to_others(&admin.view().state, owner, &caller.name, &credential);
     match admin.parts().passwords.check_unused(known.into_iter().collect(), password).await {
-        Err(error @ CredentialError::UsedBefore) => Err(ApiError::from(error)
-            .remedy("another administrator knows this password: choose a new one")),
+        Err(error @ CredentialError::UsedBefore) => {
+            Err(ApiError::from(error).remedy("another administrator knows this password: choose a new one"))
+        }
         other => Ok(other?),
     }
 }
