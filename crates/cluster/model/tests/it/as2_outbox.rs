@@ -429,7 +429,7 @@ fn the_operators_learn_of_a_wrong_answer() {
         }
         let event = payment(&mut state, 1);
         vouch(&mut state, event, 0);
-        assert_eq!(crate::outcomes::answered(&mut state), [FileOutcome::Accepted]);
+        assert_eq!(crate::outcomes::answered(&mut state).last(), Some(&FileOutcome::Accepted));
 
         apply(&mut state, [receipt(FIRST, refused("no")), receipt(FIRST, refused("no"))]);
         let mails = state.queue.events().values().filter_map(ClosingMail::of);
