@@ -79,7 +79,9 @@ pub async fn show(
     }
     let mut document = describe(find(&state, &name)?, &state, now_ms());
     if caller.name != name.as_str() && caller.require_administrator().is_ok() {
-        document.if_disabled = flotilla_model::approvals::remedies_if_disabled(&state, &name);
+        // One person may have set the credentials of every partner.
+        let remedies = web::block(move || flotilla_model::approvals::remedies_if_disabled(&state, &name));
+        document.if_disabled = remedies.await.map_err(|error| ApiError::internal(error.to_string()))?;
     }
     Ok(Tagged { version: document.version, document })
 }
