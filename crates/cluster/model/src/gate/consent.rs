@@ -327,6 +327,11 @@ pub(crate) fn note_release(state: &mut State, event: &EventRecord, hold: &crate:
         if held.contains(&file) && !may_hide_new_copy(state, file, event) {
             overruled.extend(repetitions_of(state, file, event.run_id()).into_iter().filter(is_meant));
         }
+        for objection in &overruled {
+            if let Objection::LateTwin { file: late } = objection {
+                crate::recovery::note_released_repetition(state, file, *late);
+            }
+        }
         let doubts: Vec<u64> = overruled.iter().filter_map(Objection::recovery_doubt).collect();
         for doubt in doubts {
             overruled.extend(listed.iter().cloned().map(|recipient| Objection::Listed { doubt, recipient }));

@@ -1,6 +1,6 @@
 //! Recognises a late upload that its partner repeats after the restore. The plan of the restore finds the earlier repetitions.
 //!
-//! Each restored upload stands for one repetition, so a partner who always sends the same bytes is not held again and again.
+//! Each restored upload stands for one released repetition, so a partner who always sends the same bytes is not held again and again.
 
 use super::late_files::{LateChange, LateEffect, LateKey, LateRecord, LateRemark};
 use crate::files::{Arrival, WayIn};
@@ -57,10 +57,13 @@ pub(crate) fn note_repeated_upload(state: &mut State, arrival: &Arrival<'_>) {
     let found = restored.range(earlier).find(|(_, record)| is_current(state, record)).map(|(key, _)| *key);
     if let Some(LateKey::Repeatable(_, late)) = found {
         crate::gate::note_late_twin(&mut state.gate, file, late);
-        // An upload that still has its temporary name may be abandoned, and begin again.
-        if !is_temporary(state, arrival.path) {
-            state.recovery.late.restored.remove(&LateKey::Repeatable(digest, late));
-        }
+    }
+}
+
+/// Stops expecting repetitions of `late`, because a person has accepted its bytes as a new file.
+pub(crate) fn note_released_repetition(state: &mut State, file: TransferId, late: TransferId) {
+    if let Some(digest) = state.transfer(file).map(|row| row_digest(&row.account, &row.sha256)) {
+        state.recovery.late.restored.remove(&LateKey::Repeatable(digest, late));
     }
 }
 

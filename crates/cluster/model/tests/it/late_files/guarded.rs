@@ -91,13 +91,13 @@ fn only_a_complete_restore_lets_an_untouched_file_pass_the_gate() {
 }
 
 #[test]
-fn an_unguarded_upload_that_is_repeated_after_the_restore_is_held_once() {
+fn an_unguarded_upload_that_is_repeated_after_the_restore_is_held_each_time() {
     let send = Step::Action { kind: ActionKind::Send, settings: r#"{"type":"send","site":"bank"}"#.to_owned() };
     let mut sites = Sites::parting_at(cluster(vec![send]), &[]);
     upload(&mut sites.old, "a", "wages", 2, 2);
     sites.restore();
 
-    for (blob, file, bytes, is_held) in [(3, "other", 3, false), (4, "again", 2, true), (5, "next", 2, false)] {
+    for (blob, file, bytes, is_held) in [(3, "other", 3, false), (4, "again", 2, true), (5, "next", 2, true)] {
         upload(&mut sites.new, "a", file, blob, bytes);
         let state = reloaded(&sites.new);
         let event = state.queue.events().values().max_by_key(|event| event.id).unwrap();
