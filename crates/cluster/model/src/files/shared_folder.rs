@@ -149,9 +149,11 @@ impl State {
             return None;
         }
         let at = self.place(reader, path);
-        let is_withheld = |file: &&FileRecord| gate::is_withheld_from(self, reader, file);
+        let is_withheld = |path: &str, file: &FileRecord| {
+            gate::is_withheld_from(self, reader, file) || gate::awaits_guard(self, reader, &at.owner, path, file)
+        };
         // Most downloads end here, without a search of the groups.
-        if self.files.entry_at(&at).and_then(Entry::file).is_some_and(|file| !is_withheld(&file)) {
+        if self.files.entry_at(&at).and_then(Entry::file).is_some_and(|file| !is_withheld(&at.path, file)) {
             return None;
         }
         let mut shared_parts = BTreeSet::new();
@@ -167,8 +169,9 @@ impl State {
         let top = self.files.top(&at.owner)?;
         shared_parts.iter().find_map(|part| {
             let entry = top.entry(part)?;
-            let below = entry.folder().into_iter().flat_map(Walk::of);
-            below.chain([entry]).filter_map(Entry::file).find(is_withheld)
+            let Some(folder) = entry.folder() else { return entry.file().filter(|file| is_withheld(part, file)) };
+            let mut files = Walk::of(folder).files();
+            files.find_map(|(below, file)| is_withheld(&format!("{part}/{below}"), file).then_some(file))
         })
     }
 

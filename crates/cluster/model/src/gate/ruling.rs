@@ -119,6 +119,7 @@ impl Judge<'_> {
                 self.examine_copies(position, file, standing, recipient);
                 if standing.is_guarded && self.examined_aliases.insert(file) {
                     self.examine_aliases(position, file, recipient);
+                    self.examine_share_aliases(position, file, recipient);
                 }
             }
         }

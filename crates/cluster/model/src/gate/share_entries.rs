@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::copies::DeliveryKey;
 use super::objection::Objection;
 use super::passage::{Departure, Passage, Recipient};
-use super::short_digest_of;
+use super::shares::digest_of_share;
 use super::standing::Bar;
 use super::verdicts::makes_checks;
 use crate::files::OwnedPath;
@@ -142,7 +142,7 @@ pub(super) fn departures_to_shares<'a>(
     let mut seen = BTreeSet::new();
     let mut departures = Vec::new();
     for ShareEntry { position, share, .. } in entries {
-        let digest = short_digest_of(&format!("{}/{}", share.owner, share.path));
+        let digest = digest_of_share(&share.owner, &share.path);
         let known = seen.len();
         seen.extend(passage.transfers_at(position).into_iter().map(|file| (file, digest)));
         if seen.len() > known || matches!(change, RunChange::Place { .. }) {

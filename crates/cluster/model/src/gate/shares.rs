@@ -1,16 +1,21 @@
 //! Twins in shared folders. A download passes no gate and leaves no record, so the guard itself holds the second file.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Gate;
 use super::consent::note_objections;
 use super::copies::RunEnd;
+use super::coverage::recipients_of;
 use super::objection::Objection;
-use super::passage::Recipient;
+use super::passage::{Passage, Recipient};
+use super::ruling::Judge;
+use super::standing::is_shared;
+use crate::files::FileRecord;
 use crate::ids::TransferId;
-use crate::names::AccountName;
+use crate::names::{AccountName, FilePath};
 use crate::partners::Right;
 use crate::queue::EventRecord;
+use crate::routes::{Step, all_routes_of};
 use crate::state::State;
 
 /// The families and members that one decision reads.
@@ -64,5 +69,91 @@ pub(crate) fn note_collectable_repetition(
     let Some(file) = event.file().map(|own| own.transfer) else { return };
     if twins.contains(&(file, file)) && crate::legacy::has_gate(state) && can_share(state, &event.account) {
         note_collectable_twin(&mut state.gate, event, file);
+    }
+}
+
+/// Whether the reader must wait for the guard of a schedule that is going to select the file at this path of `owner`.
+pub(crate) fn awaits_guard(
+    state: &State,
+    reader: &AccountName,
+    owner: &AccountName,
+    path: &str,
+    file: &FileRecord,
+) -> bool {
+    if is_shared(file.identity()) || state.gate.is_guarded(file.identity()) {
+        return false;
+    }
+    let sender = state.transfer(file.transfer).map_or(owner, |row| &row.account);
+    let mut guarded = all_routes_of(state, owner).filter(|route| route.has_guard());
+    sender != reader && guarded.any(|route| FilePath::parse(path).is_ok_and(|path| route.selects_for_guard(&path)))
+}
+
+/// See [`Recipient::SharedFolder`].
+pub(super) fn digest_of_share(owner: &AccountName, folder: &str) -> u64 {
+    super::short_digest_of(&format!("{owner}/{folder}"))
+}
+
+/// The digest of the shared folder into which the step delivers for this account.
+fn share_of_step(state: &State, step: &Step, account: &str) -> Option<u64> {
+    let folder = match step {
+        Step::Publish { folder, .. } => folder.clone(),
+        Step::Action { settings, .. } => {
+            let settings: serde_json::Value = serde_json::from_str(settings).ok()?;
+            settings["folder"].as_str()?.to_owned()
+        }
+        _ => return None,
+    };
+    let account = AccountName::parse(account).ok()?;
+    let path = FilePath::parse(&format!("{}/file", folder.trim_matches('/'))).ok()?;
+    let share = state.share_around(&account, &path)?;
+    Some(digest_of_share(&share.owner, &share.path))
+}
+
+impl Passage<'_> {
+    /// A record names only the account, so the present steps supply the folder. Without such a step, each of its shares counts.
+    fn may_have_reached(&self, account: &str, share: u64) -> bool {
+        let Passage { state, run, .. } = *self;
+        let recipient = Some(Recipient::Account(account.to_owned()));
+        let all = all_routes_of(state, &run.account).chain([&*run.route]).flat_map(|route| route.steps.iter());
+        let steps: Vec<_> = all.filter(|step| recipients_of(state, &run.account, step).contains(&recipient)).collect();
+        if !steps.is_empty() {
+            return steps.into_iter().any(|step| share_of_step(state, step, account) == Some(share));
+        }
+        let settings = state.settings_of(&run.account);
+        let mut foreign = settings.shared_folders().filter(|one| one.owner != run.account);
+        foreign.any(|one| one.owner.as_str() == account && digest_of_share(&one.owner, one.folder.as_str()) == share)
+    }
+
+    fn reaches_same_share(&self, earlier: &Recipient, next: &Recipient) -> bool {
+        match (earlier, next) {
+            (Recipient::Account(account), Recipient::SharedFolder(share)) => self.may_have_reached(account, *share),
+            (Recipient::SharedFolder(share), Recipient::Account(account)) => {
+                share_of_step(self.state, self.step, account) == Some(*share)
+            }
+            _ => false,
+        }
+    }
+}
+
+impl Judge<'_> {
+    /// Counts the copies that have reached the same folder the other way: through an account, or through its share.
+    pub(super) fn examine_share_aliases(&mut self, position: u32, file: TransferId, recipient: &Recipient) {
+        let passage = self.passage;
+        let Passage { state, run, .. } = *passage;
+        if state.partners.groups().is_empty() || passage.terms.is_some() {
+            return;
+        }
+        let mut counts: BTreeMap<&Recipient, u32> = BTreeMap::new();
+        for other in state.gate.twins_of(file).into_iter().chain([file]) {
+            for (key, record) in state.gate.records_of(other) {
+                let times = if other == file { record.times_before(run.id) } else { record.times };
+                *counts.entry(&key.recipient).or_default() += times;
+            }
+        }
+        for (earlier, count) in counts {
+            if count > 0 && passage.reaches_same_share(earlier, recipient) {
+                self.add_objection(position, file, Objection::Copies { recipient: earlier.clone(), count });
+            }
+        }
     }
 }

@@ -137,6 +137,16 @@ impl Route {
         self.reach_of(path, delivers_after).is_some_and(|reached| reached != Reached::AsTrigger)
     }
 
+    /// Whether this schedule selects the file, and brings it to a guard that has no condition.
+    pub(crate) fn selects_for_guard(&self, path: &FilePath) -> bool {
+        let guards_after = |index: usize| {
+            let later = self.steps.iter().enumerate().skip(index + 1);
+            let mut own = later.take_while(|(_, step)| step.kind() != "select");
+            own.any(|(at, step)| step.kind() == "guard" && crate::runs::condition_of(&self.steps, at).is_none())
+        };
+        self.reach_of(path, guards_after) == Some(Reached::BySchedule)
+    }
+
     /// Whether a step passes on the files that the step at `index` has selected.
     pub(crate) fn delivers_after(&self, state: &State, index: usize) -> bool {
         self.deliveries_after(index).any(|step| step.passes_file_on_in(state))

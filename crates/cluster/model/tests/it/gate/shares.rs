@@ -111,3 +111,30 @@ fn a_released_twin_in_a_share_counts_as_delivered_again() {
     assert_eq!(counts(&result), [0, 2, 1, 1, 0, 0]);
     assert_eq!(result.exceptions[0].earlier, Some(TransferId(1)));
 }
+
+#[test]
+fn an_account_and_its_share_are_one_destination() {
+    for (folder, is_held) in [("payments", true), ("archive", false)] {
+        let mut state = with_checked_payment();
+        let first = batch(&mut state, action(ActionKind::Copy));
+        assert!(finishes(&mut state, first, &[place(&["out/x"], false)]));
+
+        let id = batch(&mut state, Step::Publish { account: name("b"), folder: folder.to_owned(), replaces: false });
+        assert_eq!(gate::is_closed(&state, event(&state, id), 2, 0), is_held, "{folder}");
+    }
+}
+
+#[test]
+fn an_upload_into_a_share_waits_for_the_guard_of_a_schedule() {
+    for (folder, is_withheld) in [("out", true), ("in", false)] {
+        let mut state = sharing(Vec::new());
+        let settings = format!(r#"{{"type":"select","folder":"{folder}"}}"#);
+        let select = Step::Action { kind: ActionKind::Select, settings };
+        let steps = vec![action(ActionKind::Schedule), select, action(ActionKind::Guard)];
+        apply(&mut state, [route("a", "file.scheduled.s", steps), stored("a", "out/x", 1, 1)]);
+
+        assert_eq!(state.withheld_in_share(&name("b"), "payments/x").is_some(), is_withheld);
+        assert_eq!(state.withheld_in_share(&name("b"), "payments").is_some(), is_withheld);
+        assert!(state.withheld_in_share(&name("a"), "out/x").is_none());
+    }
+}
