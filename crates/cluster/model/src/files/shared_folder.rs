@@ -105,6 +105,15 @@ impl State {
         Some(OwnedPath { owner: at.owner, path: Cow::Owned(folder) })
     }
 
+    /// The folders of `owner` that groups share.
+    pub(crate) fn shares_owned_by<'a>(&'a self, owner: &'a AccountName) -> Vec<&'a SharedFolder> {
+        let mut shares = Vec::new();
+        for (_, row) in self.partners.groups_mentioning(Mention::account(owner.as_str())) {
+            shares.extend(self.settings_of_group(row).own_shared_folders().iter().filter(|one| one.owner == *owner));
+        }
+        shares
+    }
+
     /// The account whose quota applies to the entry that `account` sees at this path.
     pub fn owner_of(&self, account: &AccountName, path: &str) -> AccountName {
         self.place(account, path).owner

@@ -10,7 +10,7 @@ use super::fallbacks::is_fallback_of_guard;
 use super::flights::{Flight, FlightKey, begin_flight, land, leave_out};
 use super::passage::{Departure, Passage, Recipient};
 use super::ruling::Ruling;
-use super::share_entries::{departures_to_shares, note_repetitions};
+use super::share_entries::{departures_to_shares, note_entries};
 use crate::holds::{self, HoldRequest};
 use crate::outcome::Outcome;
 use crate::queue::{self, EventEnd, EventRecord};
@@ -44,7 +44,7 @@ impl DeliveryPermit {
             begin_flight(state, event, key, flight);
             land(state, event, key, None);
         }
-        note_repetitions(state, event, &shared);
+        note_entries(state, event, &shared);
     }
 }
 

@@ -238,10 +238,11 @@ pub(crate) fn delivered_twin(
         matches!(recipient, Recipient::Account(_) | Recipient::Links)
             && (record.run, record.step, record.times) == (event.run_id(), step, 1)
     };
-    state.gate.twins_of(file).into_iter().find(|twin| {
+    let twin = state.gate.twins_of(file).into_iter().find(|twin| {
         !state.gate.are_lookalikes(file, *twin)
             && state.gate.records_at(*twin, &recipient).any(|record| *twin < file || !is_simultaneous(record))
-    })
+    });
+    twin.or_else(|| super::shares::copy_by_other_way(state, event, file, &recipient))
 }
 
 /// Whether the run delivers its files for good. A webhook or a copy may only announce a file that a schedule is going to send.

@@ -11,7 +11,7 @@ use crate::routes::{self, Step};
 use crate::state::State;
 
 /// `None` stands for the accounts that the step chooses for each file, and for the members of shared folders.
-pub(super) fn recipients_of(state: &State, account: &AccountName, step: &Step) -> Vec<Option<Recipient>> {
+fn recipients_of(state: &State, account: &AccountName, step: &Step) -> Vec<Option<Recipient>> {
     if let Some(recipient) = Recipient::named_by(step).filter(|_| step.passes_file_on()) {
         return vec![Some(recipient)];
     }

@@ -38,6 +38,7 @@ impl Ruling {
             searched_files: BTreeSet::new(),
             examined_origins: BTreeSet::new(),
             examined_aliases: BTreeSet::new(),
+            examined_ways: BTreeSet::new(),
             searched_places: BTreeSet::new(),
         };
         departures.iter().for_each(|departure| judge.examine(departure));
@@ -64,6 +65,7 @@ pub(super) struct Judge<'a> {
     pub(super) searched_places: BTreeSet<crate::Sha256>,
     examined_origins: BTreeSet<TransferId>,
     examined_aliases: BTreeSet<TransferId>,
+    examined_ways: BTreeSet<(TransferId, Recipient)>,
 }
 
 impl Judge<'_> {
@@ -119,6 +121,8 @@ impl Judge<'_> {
                 self.examine_copies(position, file, standing, recipient);
                 if standing.is_guarded && self.examined_aliases.insert(file) {
                     self.examine_aliases(position, file, recipient);
+                }
+                if standing.is_guarded && self.examined_ways.insert((file, recipient.clone())) {
                     self.examine_share_aliases(position, file, recipient);
                 }
             }

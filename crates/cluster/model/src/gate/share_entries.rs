@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::copies::DeliveryKey;
 use super::objection::Objection;
 use super::passage::{Departure, Passage, Recipient};
-use super::shares::digest_of_share;
+use super::shares::{copy_by_other_way, digest_of_share};
 use super::standing::Bar;
 use super::verdicts::makes_checks;
 use crate::files::OwnedPath;
@@ -166,16 +166,16 @@ fn repeated_file(state: &State, event: &EventRecord, key: &DeliveryKey) -> Optio
     let is_released =
         consents.any(|one| matches!(one, Objection::Copies { recipient, .. } if *recipient == key.recipient));
     twin.or((is_released && had(key.file)).then_some(key.file))
+        .or_else(|| copy_by_other_way(state, event, key.file, &key.recipient))
 }
 
-/// Reports repetitions to the reconciliation. `delivered` has the new records of one command, each with its step.
-pub(super) fn note_repetitions(state: &mut State, event: &EventRecord, delivered: &[(u32, DeliveryKey)]) {
+/// Reports deliveries to the reconciliation. `delivered` has the new records of one command, each with its step.
+pub(super) fn note_entries(state: &mut State, event: &EventRecord, delivered: &[(u32, DeliveryKey)]) {
     let mut seen = BTreeSet::new();
     for (step, key) in delivered {
-        if let Some(earlier) = repeated_file(state, event, key)
-            && seen.insert(key.file)
-        {
-            crate::reconciliation::note_shared_repetition(state, event, *step, key.file, earlier);
+        let earlier = repeated_file(state, event, key);
+        if seen.insert((key.file, earlier.is_some())) {
+            crate::reconciliation::note_shared_copy(state, event, *step, key.file, earlier);
         }
     }
 }

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Gate;
 use super::consent::note_objections;
 use super::copies::RunEnd;
-use super::coverage::recipients_of;
 use super::objection::Objection;
 use super::passage::{Passage, Recipient};
 use super::ruling::Judge;
@@ -15,7 +14,7 @@ use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath};
 use crate::partners::Right;
 use crate::queue::EventRecord;
-use crate::routes::{Step, all_routes_of};
+use crate::routes::all_routes_of;
 use crate::state::State;
 
 /// The families and members that one decision reads.
@@ -93,46 +92,46 @@ pub(super) fn digest_of_share(owner: &AccountName, folder: &str) -> u64 {
     super::short_digest_of(&format!("{owner}/{folder}"))
 }
 
-/// The digest of the shared folder into which the step delivers for this account.
-fn share_of_step(state: &State, step: &Step, account: &str) -> Option<u64> {
-    let folder = match step {
-        Step::Publish { folder, .. } => folder.clone(),
-        Step::Action { settings, .. } => {
-            let settings: serde_json::Value = serde_json::from_str(settings).ok()?;
-            settings["folder"].as_str()?.to_owned()
-        }
-        _ => return None,
+/// Whether one recipient is a shared folder, and the other its owner or a member. An account is one destination with all its folders.
+pub(super) fn is_other_way(state: &State, one: &Recipient, other: &Recipient) -> bool {
+    let ((Recipient::Account(account), Recipient::SharedFolder(digest))
+    | (Recipient::SharedFolder(digest), Recipient::Account(account))) = (one, other)
+    else {
+        return false;
     };
-    let account = AccountName::parse(account).ok()?;
-    let path = FilePath::parse(&format!("{}/file", folder.trim_matches('/'))).ok()?;
-    let share = state.share_around(&account, &path)?;
-    Some(digest_of_share(&share.owner, &share.path))
+    let Ok(account) = AccountName::parse(account) else { return false };
+    let mut shares = state.settings_of(&account).shared_folders().chain(state.shares_owned_by(&account));
+    shares.any(|share| digest_of_share(&share.owner, share.folder.as_str()) == *digest)
 }
 
-impl Passage<'_> {
-    /// A record names only the account, so the present steps supply the folder. Without such a step, each of its shares counts.
-    fn may_have_reached(&self, account: &str, share: u64) -> bool {
-        let Passage { state, run, .. } = *self;
-        let recipient = Some(Recipient::Account(account.to_owned()));
-        let all = all_routes_of(state, &run.account).chain([&*run.route]).flat_map(|route| route.steps.iter());
-        let steps: Vec<_> = all.filter(|step| recipients_of(state, &run.account, step).contains(&recipient)).collect();
-        if !steps.is_empty() {
-            return steps.into_iter().any(|step| share_of_step(state, step, account) == Some(share));
-        }
-        let settings = state.settings_of(&run.account);
-        let mut foreign = settings.shared_folders().filter(|one| one.owner != run.account);
-        foreign.any(|one| one.owner.as_str() == account && digest_of_share(&one.owner, one.folder.as_str()) == share)
+/// The twin, or the guarded file itself, that has reached the recipient [the other way](is_other_way) in an earlier run.
+pub(super) fn copy_by_other_way(
+    state: &State,
+    event: &EventRecord,
+    file: TransferId,
+    recipient: &Recipient,
+) -> Option<TransferId> {
+    let gate = &state.gate;
+    let has_ways = matches!(recipient, Recipient::Account(_) | Recipient::SharedFolder(_));
+    if !has_ways || state.partners.groups().is_empty() || !gate.is_guarded(file) {
+        return None;
     }
+    let twins = gate.twins_of(file).into_iter().filter(|twin| !gate.are_lookalikes(file, *twin));
+    twins.chain([file]).find(|other| {
+        gate.records_of(*other).any(|(key, record)| {
+            is_other_way(state, &key.recipient, recipient) && record.times_before(event.run_id()) > 0
+        })
+    })
+}
 
-    fn reaches_same_share(&self, earlier: &Recipient, next: &Recipient) -> bool {
-        match (earlier, next) {
-            (Recipient::Account(account), Recipient::SharedFolder(share)) => self.may_have_reached(account, *share),
-            (Recipient::SharedFolder(share), Recipient::Account(account)) => {
-                share_of_step(self.state, self.step, account) == Some(*share)
-            }
-            _ => false,
-        }
+/// Whether a schedule is yet to bring the file, which has these names, through the gate of a shared folder.
+pub(crate) fn awaits_share(state: &State, account: &AccountName, file: TransferId, paths: &[FilePath]) -> bool {
+    if state.partners.groups().is_empty() || crate::routes::is_flow_old(state, account) {
+        return false;
     }
+    let mut guarded = all_routes_of(state, account).filter(|route| route.has_guard() || state.gate.is_guarded(file));
+    guarded.any(|route| paths.iter().any(|path| route.selects_for_share(state, account, path)))
+        && !state.gate.records_of(file).any(|(key, _)| matches!(key.recipient, Recipient::SharedFolder(_)))
 }
 
 impl Judge<'_> {
@@ -151,7 +150,7 @@ impl Judge<'_> {
             }
         }
         for (earlier, count) in counts {
-            if count > 0 && passage.reaches_same_share(earlier, recipient) {
+            if count > 0 && is_other_way(state, earlier, recipient) {
                 self.add_objection(position, file, Objection::Copies { recipient: earlier.clone(), count });
             }
         }

@@ -134,7 +134,9 @@ pub(super) fn end_facts(
         } else if row.is_some_and(|row| kind.is_completion() && lack_of_route(row, row.mark()).is_some()) {
             vec![Addressee::Undecided]
         } else {
-            later.awaiting(&names.remove(&file).unwrap_or_default())
+            let paths = names.remove(&file).unwrap_or_default();
+            let share = crate::gate::awaits_share(state, &event.account, file, &paths).then_some(Addressee::Mailbox);
+            later.awaiting(&paths).into_iter().chain(share).collect()
         };
         let affected = if decides { Affected::RunAndWaiting(event.id) } else { work_of(event) };
         let reason = if kind == ClosureKind::Deleted { DELETED } else { failure.unwrap_or_default() };

@@ -228,8 +228,9 @@ impl<'a> FileLedger<'a> {
 
     fn add_copy(&mut self, fact: &Fact, handover: &'a Handover, obligation: usize, at_ms: u64) -> u32 {
         let earlier = self.earlier_copies(handover, self.obligations[obligation].occasion);
-        // Only the repetitions in a shared folder are recorded.
-        let follows_copy = handover.twin.is_some() || handover.destination == Addressee::Mailbox;
+        // The first copy in a shared folder may have no fact.
+        let follows_copy =
+            handover.twin.is_some() || (handover.destination == Addressee::Mailbox && !handover.may_be_known);
         let count = earlier.max(u32::from(follows_copy)) + 1;
         let is_certain = matches!(fact.kind, FactKind::Arrived(_));
         let work = Some((handover.run, handover.id.step));
@@ -260,6 +261,13 @@ impl<'a> FileLedger<'a> {
     }
 
     fn arrive(&mut self, fact: &'a Fact, handover: &'a Handover) {
+        // The first copy in a shared folder only ends a wait.
+        if handover.destination == Addressee::Mailbox && handover.may_be_known {
+            if self.position(|one| one.is_waiting() && *one.destination == Addressee::Mailbox).is_none() {
+                return;
+            }
+            self.claim(&handover.destination, Some((handover.run, handover.id.step)), fact.at_ms);
+        }
         let confirmed = self.copies.iter().find(|copy| fact.by.is_some() && copy.awaits_answer(handover.id));
         let sent_ms = confirmed.map_or(fact.at_ms, |copy| copy.at_ms);
         let confirmer = confirmed.and(fact.by.as_deref());

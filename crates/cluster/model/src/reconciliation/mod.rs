@@ -11,7 +11,7 @@
 //! | `reconciler`, `equation`, `exception` | the sum over many rows, and its result |
 //! | `questions` | events that have had an unknown outcome before |
 //! | `late_receipts` | AS2 receipts that contradict a recorded outcome |
-//! | `shares` | repeated deliveries to shared folders |
+//! | `shares` | deliveries to shared folders |
 //! | `side_files` | trigger files and answers |
 //! | `hold_mails` | the mails about holds |
 //! | `gaps` | the records that a period lacks |
@@ -58,7 +58,7 @@ pub use questions::may_ask_again;
 pub use reconciler::{EXCEPTIONS_MAX, Reconciler, Reconciliation, ReconciliationScope};
 pub(crate) use recording::{Authorship, note_late_row, with_author};
 pub use rows::{RecordedDelivery, delivery_counts, has_arrived_unchanged, recorded_deliveries};
-pub(crate) use shares::note_shared_repetition;
+pub(crate) use shares::note_shared_copy;
 pub(crate) use side_files::note_side_files;
 pub use side_files::{SideFile, recorded_side_files};
 pub use values::kept_values;

@@ -93,10 +93,14 @@ fn facts_of_name(state: &State, row: &Transfer, event: Option<EventId>, mark: Op
     if let Some(reason) = lack_of_route(row, mark) {
         facts.push(rest(vec![Addressee::Undecided]));
         facts.push(FactKind::status(Affected::Waiting, WorkPhase::Waiting, reason));
-    } else if event.is_none() && matches!(mark, Some(Undelivered::AwaitsRun { .. })) {
-        facts.push(rest(LaterRuns::of(state, &row.account).awaiting(std::slice::from_ref(&row.path))));
     } else if event.is_none() {
-        facts.push(rest(Vec::new()));
+        let paths = std::slice::from_ref(&row.path);
+        let mut awaited = match mark {
+            Some(Undelivered::AwaitsRun { .. }) => LaterRuns::of(state, &row.account).awaiting(paths),
+            _ => Vec::new(),
+        };
+        awaited.extend(crate::gate::awaits_share(state, &row.account, row.id, paths).then_some(Addressee::Mailbox));
+        facts.push(rest(awaited));
     }
     facts
 }

@@ -1,4 +1,4 @@
-//! Repeated deliveries to shared folders. The first copy needs no fact, because no route shows in advance that it is owed.
+//! Deliveries to shared folders. The first copy needs a fact only if the file has waited for it.
 
 use super::addressee::Addressee;
 use super::fact::{FactKind, Handover, Occasion};
@@ -9,13 +9,13 @@ use crate::queue::EventRecord;
 use crate::state::State;
 use crate::transfers::DeliveryId;
 
-/// Records that the step has put `file` into a shared folder that has had `earlier`, which is a twin or the file itself.
-pub(crate) fn note_shared_repetition(
+/// Records that the step has put `file` into a shared folder. `earlier` is the twin, or the file itself, that it repeats.
+pub(crate) fn note_shared_copy(
     state: &mut State,
     event: &EventRecord,
     step: u32,
     file: TransferId,
-    earlier: TransferId,
+    earlier: Option<TransferId>,
 ) {
     if !is_recording(state) {
         return;
@@ -29,10 +29,16 @@ pub(crate) fn note_shared_repetition(
         sha256: Sha256([0; 32]),
         parts: 1,
         source: 0,
-        twin: (earlier != file).then_some(earlier),
+        twin: earlier.filter(|other| *other != file),
         is_fallback: false,
-        may_be_known: false,
+        may_be_known: earlier.is_none(),
     };
+    if earlier.is_none() {
+        if state.transfer(file).is_some() || state.history.open_transfers().contains(&file) {
+            record(state, vec![(vec![file], FactKind::Arrived(Box::new(handover)))]);
+        }
+        return;
+    }
     let plan = owed(event, Occasion::Selection, vec![(step, Addressee::Mailbox)]);
     record(state, vec![(vec![file], plan), (vec![file], FactKind::Arrived(Box::new(handover)))]);
 }

@@ -147,6 +147,22 @@ impl Route {
         self.reach_of(path, guards_after) == Some(Reached::BySchedule)
     }
 
+    /// Whether this route selects the file, and always puts it into a shared folder in which it does not lie yet.
+    pub(crate) fn selects_for_share(&self, state: &State, account: &AccountName, path: &FilePath) -> bool {
+        let share_of = |step: &Step| {
+            let Step::Action { kind: ActionKind::Copy | ActionKind::Move, settings } = step else { return None };
+            let folder = Reach::of(settings).folder.filter(|_| !step.passes_file_on())?;
+            let target = FilePath::parse(&format!("{}/file", folder.trim_matches('/'))).ok()?;
+            state.share_around(account, &target).filter(|share| !state.place(account, path.as_str()).is_within(share))
+        };
+        let shares_after = |index: usize| {
+            let later = self.steps.iter().enumerate().skip(index + 1);
+            let mut own = later.take_while(|(_, step)| step.kind() != "select" && **step != Step::OnFailure);
+            own.any(|(at, step)| share_of(step).is_some() && crate::runs::condition_of(&self.steps, at).is_none())
+        };
+        self.reach_of(path, shares_after) == Some(Reached::BySchedule)
+    }
+
     /// Whether a step passes on the files that the step at `index` has selected.
     pub(crate) fn delivers_after(&self, state: &State, index: usize) -> bool {
         self.deliveries_after(index).any(|step| step.passes_file_on_in(state))

@@ -114,13 +114,43 @@ fn a_released_twin_in_a_share_counts_as_delivered_again() {
 
 #[test]
 fn an_account_and_its_share_are_one_destination() {
-    for (folder, is_held) in [("payments", true), ("archive", false)] {
-        let mut state = with_checked_payment();
-        let first = batch(&mut state, action(ActionKind::Copy));
-        assert!(finishes(&mut state, first, &[place(&["out/x"], false)]));
+    for is_share_first in [true, false] {
+        let settings = r#"{"type":"copy","account":"b","folder":"{folder}"}"#.to_owned();
+        let paths = vec![path("payments/y")];
+        let to_account = RunChange::Place { account: Some(name("b")), paths, moves: false, replaces: false };
+        let mut ways = [
+            (Step::Action { kind: ActionKind::Copy, settings }, [to_account]),
+            (action(ActionKind::Copy), [place(&["out/x"], false)]),
+        ];
+        ways.rotate_left(usize::from(is_share_first));
 
-        let id = batch(&mut state, Step::Publish { account: name("b"), folder: folder.to_owned(), replaces: false });
-        assert_eq!(gate::is_closed(&state, event(&state, id), 2, 0), is_held, "{folder}");
+        let mut state = with_checked_payment();
+        for (index, (step, changes)) in ways.into_iter().enumerate() {
+            let id = batch(&mut state, step);
+            if index == 1 {
+                assert!(!finishes(&mut state, id, &changes) && release(&mut state, id, 1), "{is_share_first}");
+            }
+            assert!(finishes(&mut state, id, &changes), "{is_share_first}");
+        }
+        assert_eq!(so_far(&state).total.delivered_again.count, 1, "{is_share_first}");
+    }
+}
+
+#[test]
+fn a_guarded_file_is_open_until_its_schedule_has_shared_it() {
+    for (kind, moves) in [(ActionKind::Copy, false), (ActionKind::Move, true)] {
+        let settings = format!(r#"{{"type":"{}","folder":"out"}}"#, action(kind).kind());
+        let step = Step::Action { kind, settings };
+        let mut state = sharing(vec![action(ActionKind::Guard)]);
+        let steps = vec![action(ActionKind::Schedule), action(ActionKind::Select), step.clone()];
+        apply(&mut state, [route("a", "file.scheduled.s", steps)]);
+        let id = payment(&mut state, 1);
+        ended(&mut state, id, WorkEnd::Done);
+        assert_eq!(counts(&so_far(&state)), [0, 1, 0, 0, 0, 1]);
+
+        let id = batch(&mut state, step);
+        assert!(finishes(&mut state, id, &[place(&["out/x"], moves)]));
+        assert_eq!(counts(&so_far(&state)), [0, 1, 1, 0, 0, 0]);
     }
 }
 
