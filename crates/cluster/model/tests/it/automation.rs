@@ -478,7 +478,11 @@ fn drawn_command(state: &State, kind: u8, pick: usize, new: u128) -> Option<Comm
         }
         11 => Some(operate(
             event?.id,
-            if even { EventAction::Cancel } else { EventAction::Retry { steps: (pick.is_multiple_of(3)).then(Vec::new) } },
+            if even {
+                EventAction::Cancel
+            } else {
+                EventAction::Retry { steps: (pick.is_multiple_of(3)).then(Vec::new) }
+            },
         )),
         12 => Some(Command::Files(EndQuarantine { blob: BlobId(blob), releases: even })),
         13 => Some(Command::Queue(ResubmitTransfer {
