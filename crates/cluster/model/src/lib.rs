@@ -37,7 +37,7 @@
 //! | `snapshot`, `formats`, `legacy`, `named`, `numbered` | encodings, and the formats of earlier releases |
 //! | `table`, `indexed_table`, `ordered_map`, `interned`, `sparse` | collections that are cheap to clone |
 //! | `ids`, `names`, `parameter_names`, `password`, `sealed`, `failure_text` | identifiers, validated names, and other small values |
-//! | `author`, `protocol`, `step_report`, `payload`, `mention`, `correction`, `text` | values that subjects of several floors store or pass on |
+//! | `author`, `protocol`, `step_report`, `payload`, `properties`, `mention`, `correction`, `text` | values that subjects of several floors store or pass on |
 //! | `second_factors` | the rules for one-time codes and recovery codes, of staff and partners |
 //! | `mix`, `planted` | hash mixing; planted bugs for the simulation |
 
@@ -91,6 +91,7 @@ mod password;
 mod payload;
 #[cfg(feature = "planted-bugs")]
 mod planted;
+mod properties;
 mod protocol;
 pub mod queue;
 pub mod reconciliation;
@@ -203,8 +204,8 @@ pub use failure_text::FailureText;
 pub use file_archive::{ARCHIVE_DAYS_MAX, ArchiveSelection, ArchivedAs, ArchivedFile, FileArchive};
 pub use files::{
     ArrivalNotes, ChangeProperties, CopyEntry, Entry, FileCommand, FileRecord, FileRejection, FileStored, FileTree,
-    Files, Folder, FolderRecord, Lock, LockToken, Locks, MoveEntry, Properties, PutCondition, QuarantinedFile,
-    Receiver, RenameBasis, Replaces, SharedFolder, StoreFile, TIME_MAX_MS, Usage, WayIn,
+    Files, Folder, FolderRecord, Lock, LockToken, Locks, MoveEntry, PutCondition, QuarantinedFile, Receiver,
+    RenameBasis, Replaces, SharedFolder, StoreFile, TIME_MAX_MS, Usage, WayIn,
 };
 pub use flotilla_cipher::{BlobHash, BlobHasher, HashAlgorithm};
 pub use formats::{Feature, Release};
@@ -221,7 +222,7 @@ pub use history::{
     NewSegment, Record, RecordErasure, Segment, SegmentChange, SegmentFinding, SegmentStep, StartCause, Stream,
     StreamTotals,
 };
-pub use holds::{DecisionRequest, Hold, HoldDecision, HoldRequest};
+pub use holds::{Hold, HoldDecision, HoldRequest};
 pub use ids::{
     As2DispatchId, AuditId, BlobId, EventId, GrantId, LaneId, NodeId, SessionId, Sha256, TransferId, UploadId, WorkerId,
 };
@@ -260,12 +261,14 @@ pub use password::{DirectoryPerson, Password};
 pub use payload::{Payload, PayloadFile, WeakPayload};
 #[cfg(feature = "planted-bugs")]
 pub use planted::PlantedBug;
+pub use properties::Properties;
 pub use protocol::Protocol;
 pub use queue::{
-    DataKeySource, EventAction, EventEnd, EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable,
-    FileSubject, Journal, JournalEntry, JournalHeader, KeyedByEvent, Lane, LaneCounts, LaneTotals, Lease, NewEvent,
-    Priority, Queue, QueueBounds, QueueCommand, QueueRejection, QueueStatistics, ReencryptedData, RememberedKey,
-    ResolveAnswer, Room, SiteWait, Subject, WorkEnd, WorkItem, WorkResult,
+    DataKeySource, DecisionRequest, DeliveryOrigin, EventAction, EventEnd, EventHeader, EventKind, EventOptions,
+    EventRecord, EventState, EventTable, FileSubject, Journal, JournalEntry, JournalHeader, KeyedByEvent, Lane,
+    LaneCounts, LaneTotals, Lease, NewEvent, Priority, Queue, QueueBounds, QueueCommand, QueueRejection,
+    QueueStatistics, ReencryptedData, RememberedKey, ResolveAnswer, Room, SiteWait, Subject, WorkEnd, WorkItem,
+    WorkResult,
 };
 pub use recovery::{
     Isolated, LATE_CHANGES_MAX, LateChange, LateChanges, LateDelivery, LateDeliveryState, LateItem, LateKey, LatePlan,
@@ -280,10 +283,10 @@ pub use routes::{
     Step, TimeWindow, Webhook,
 };
 pub use runs::{
-    BranchProgress, ChangeRun, Conclusion, DELIVERIES_MAX, DOWNLOADS_MAX, Deliveries, DeliveryOrigin, DeliveryState,
-    FetchedFile, FileFault, Inputs, Original, OriginalFate, PublishFile, PublishedFile, RUN_FILES_MAX, RemoteFate,
-    RunChange, RunCommand, RunFailure, RunRejection, RunValues, Runs, SendFollowUp, SiteChange, StepProgress,
-    TestSubject, WorkFile,
+    BranchProgress, ChangeRun, Conclusion, DELIVERIES_MAX, DOWNLOADS_MAX, Deliveries, DeliveryState, FetchedFile,
+    FileFault, Inputs, Original, OriginalFate, PublishFile, PublishedFile, RUN_FILES_MAX, RemoteFate, RunChange,
+    RunCommand, RunFailure, RunRejection, RunValues, Runs, SendFollowUp, SiteChange, StepProgress, TestSubject,
+    WorkFile,
 };
 pub use sealed::Sealed;
 pub use snapshot::{PlacePayload, SnapshotError};

@@ -10,9 +10,9 @@ use flotilla_api::{
     OpenImportView, Page, RecalledFile, RecalledFiles, SiteCopyRequest, SiteCopyResult, SourceListing, SourceQuery,
     from_ms, to_ms,
 };
-use flotilla_model::approvals::EffectKind;
+use flotilla_model::approvals::{EffectKind, requires_import_list};
 use flotilla_model::migration::{
-    IMPORT_CHANGES_MAX, ImportChange, ImportList, ImportResult, OpenImport, copy_at, has_copies, old_home_of,
+    IMPORT_CHANGES_MAX, ImportChange, ImportResult, OpenImport, copy_at, has_copies, old_home_of,
 };
 use flotilla_model::{
     AccountName, BeginImport, ChangeImported, Command, EndImport, GroupName, ImportTooWide, Integration,
@@ -135,7 +135,7 @@ async fn begin(
         let open = state.migration.import_of(account).and_then(|row| row.open_at(now_ms()));
         let open = open.filter(|open| match request.lists.get(account.as_str()) {
             Some(given) => open.list.as_deref().is_some_and(|list| import_lists::view(list) == *given),
-            None => open.list.is_some() == ImportList::is_required(&state),
+            None => open.list.is_some() == requires_import_list(&state),
         });
         open.is_some_and(|open| (&open.by, &open.site, &open.folder) == (&guard.0.name, &site, folder))
     };

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use flotilla_api::{ImportListView, ImportRequest};
+use flotilla_model::approvals::requires_import_list;
 use flotilla_model::migration::ImportList;
 use flotilla_model::{AccountName, FilePath, Sha256, State, partners};
 
@@ -26,7 +27,7 @@ pub(super) fn of_request(
     let mut lists = BTreeMap::new();
     for (account, _) in sources {
         let given = request.lists.get(account.as_str()).map(parse).transpose()?;
-        if let Some(list) = given.or_else(|| ImportList::is_required(state).then(ImportList::default)) {
+        if let Some(list) = given.or_else(|| requires_import_list(state).then(ImportList::default)) {
             lists.insert(account.clone(), list);
         }
     }

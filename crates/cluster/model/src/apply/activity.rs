@@ -1,13 +1,16 @@
 //! The reactions of all subjects to a partner's activity.
 
 use crate::tracking::{Activity, ActivityKind, TrackingCommand, add_activity, feed_read, forget_activity};
-use crate::{Outcome, Rejection, State, expectations, files, legacy, reviews};
+use crate::{NoSuchIntegration, Outcome, Rejection, State, expectations, files, legacy, reviews};
 
 impl TrackingCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
             Self::RecordActivity { rows, now_ms } => record_activity(state, rows, *now_ms),
-            Self::FeedRead { reader, position } => feed_read(state, reader, *position),
+            Self::FeedRead { reader, position } => {
+                feed_read(state, reader, *position).ok_or_else(|| NoSuchIntegration { name: reader.clone() })?;
+                Ok(Outcome::Done)
+            }
         }
     }
 }

@@ -108,7 +108,7 @@ pub(crate) fn carried_out_with(
         Command::Audit(RecordOperation { .. }) => Ok(Outcome::Done),
         Command::Uploads(CancelUpload { account, id }) => uploads::cancel_for_administrator(state, account, *id),
         Command::Queue(ChangeEvents { events, action, now_ms }) => {
-            crate::queue::change_events(state, events, action, Some(by), *now_ms)
+            crate::runs::change_events(state, events, action, Some(by), *now_ms)
         }
         command => state.dispatch(command),
     })?;

@@ -41,7 +41,7 @@ impl State {
             tracking::forget_activity(self, FORGOTTEN_MAX);
         }
         if ends_work {
-            queue::run_timers(self);
+            crate::runs::run_timers(self);
             queue::forget_keys(self);
         }
         self.members.forget_join_tokens(self.header.clock_ms);
@@ -87,5 +87,20 @@ impl State {
         }
         self.transfers.drop_surplus_figures(crate::transfers::DROPPED_PER_TICK, &self.parameters);
         Ok(Outcome::Done)
+    }
+
+    /// The next time at which a `Tick` would change something.
+    pub fn next_deadline_ms(&self) -> Option<u64> {
+        let waiting = crate::queue::next_waking_ms(self);
+        let expiry = self.queue.next_expiry_ms();
+        let lease = (!self.queue.index().leased.is_empty()).then_some(self.queue.lease_check_ms());
+        let upload = self.uploads.expiries().first().map(|(at, ..)| *at);
+        let backlog = self.has_backlog().then_some(self.clock_ms());
+        if self.keeps_expired_data() {
+            return backlog;
+        }
+        let kept = self.files.expiries().first().map(|((at, ..), _)| *at);
+        let [expiry, upload, kept] = [expiry, upload, kept].map(|at_ms| at_ms.filter(|_| !self.may_clock_be_ahead()));
+        [waiting, expiry, lease, upload, kept, backlog].into_iter().flatten().min()
     }
 }

@@ -8,8 +8,8 @@ use crate::ids::EventId;
 use crate::limits::{CLOCK_TOLERANCE_MS, REST_MS};
 use crate::outcome::{Outcome, Rejection};
 use crate::parameter_names::{CLOCK_CORRECTION, CLOCK_DOUBT};
+use crate::parameters;
 use crate::state::State;
-use crate::{parameters, queue};
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -52,7 +52,7 @@ impl State {
         }
         // A worker could otherwise claim an expired event before the next tick.
         if !self.keeps_expired_data() {
-            queue::expire_events(self);
+            crate::runs::expire_events(self);
         }
         Ok(Outcome::Done)
     }

@@ -13,8 +13,8 @@ use crate::payload::Payload;
 use crate::runs::RunChange;
 use crate::{
     ArchiveSelection, ChangeRun, EventAction, EventEnd, EventId, EventState, FileCommand, NoSuchBlob, NoSuchEvent,
-    Outcome, Rejection, State, WorkFile, WrongEventState, encryption, file_archive, grants, history, queue, recovery,
-    runs, uploads,
+    NoSuchIntegration, ObjectChange, Outcome, Rejection, State, WorkFile, WrongEventState, encryption, file_archive,
+    grants, history, recovery, runs, uploads,
 };
 
 impl ContentCommand {
@@ -25,6 +25,11 @@ impl ContentCommand {
             Self::ReplicaLost { blob, node } => replica_lost(state, *blob, *node),
             Self::DropReplica { blob, node, verified } => drop_replica(state, *blob, *node, verified),
             Self::ContentsWritten { node, contents } => contents_written(state, *node, contents),
+            Self::ChangeObject { change: ObjectChange::Copied { site } | ObjectChange::Begun { site }, .. }
+                if !state.integrations.contains(site) =>
+            {
+                Err(NoSuchIntegration { name: site.clone() }.into())
+            }
             Self::ChangeObject { blob, change, now_ms } => change_object(state, *blob, change, *now_ms),
         }
     }
@@ -133,7 +138,7 @@ fn cancel_run(state: &mut State, id: EventId, lost: BlobId) -> Result<Outcome, R
         state.header.totals.leases_lost += 1;
         runs::record_spare_reports(state, &event);
     }
-    queue::finish_event(state, id, EventEnd::Cancelled, Some(FAILURE));
+    runs::finish_event(state, id, EventEnd::Cancelled, Some(FAILURE));
     // The end of a run moves its unscanned files there.
     if state.files.quarantine().get(&lost).is_some_and(|row| row.event == id) {
         return delete_from_quarantine(state, lost);

@@ -6,9 +6,7 @@ use crate::members::{
     MemberCommand, admit_member, change_reserve, create_cluster, create_join_token, move_member, set_member_leaving,
     set_member_zone, set_transaction_manager,
 };
-use crate::{
-    NoSuchMember, NodeStarted, OnlyHolder, Outcome, Rejection, State, backlog, contents, legacy, queue, trust,
-};
+use crate::{NoSuchMember, NodeStarted, OnlyHolder, Outcome, Rejection, State, backlog, contents, legacy, trust};
 
 impl MemberCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
@@ -45,7 +43,7 @@ fn node_started(state: &mut State, command: &NodeStarted) -> Result<Outcome, Rej
     let same = member.session == Some(*session);
     state.advance_clock(*now_ms);
     if !same {
-        queue::return_leases(state, *node);
+        crate::runs::return_leases(state, *node);
         state.integrations.release_sites_of(*node);
     }
     state.members.note_start(command, state.header.clock_ms);
@@ -55,7 +53,7 @@ fn node_started(state: &mut State, command: &NodeStarted) -> Result<Outcome, Rej
 fn node_lost(state: &mut State, node: NodeId, session: SessionId, now_ms: u64) -> Result<Outcome, Rejection> {
     state.members.check_session(node, session)?;
     state.advance_clock(now_ms);
-    queue::return_leases(state, node);
+    crate::runs::return_leases(state, node);
     state.integrations.release_sites_of(node);
     state.members.note_loss(node, state.header.clock_ms);
     Ok(Outcome::Done)
@@ -71,7 +69,7 @@ fn remove_member(state: &mut State, node: NodeId, now_ms: u64) -> Result<Outcome
     }
     contents::check_zones_without(state, node)?;
     state.advance_clock(now_ms);
-    queue::return_leases(state, node);
+    crate::runs::return_leases(state, node);
     state.integrations.release_sites_of(node);
     state.members.remove_row(node);
     state.header.servers.retain(|other| *other != node);

@@ -15,6 +15,7 @@
 //! | `activity` | reactions to logins and downloads |
 //! | `queue` | commands for the queue, and the two kinds of resubmission |
 //! | `resubmission` | running a file's route again |
+//! | `reviews` | the commands for reviews; disabling an unused login |
 
 mod activity;
 mod attributed;
@@ -31,6 +32,7 @@ mod parameters;
 mod partners;
 mod queue;
 mod resubmission;
+mod reviews;
 
 use crate::command::Command;
 use crate::outcome::{Outcome, Rejection};

@@ -11,7 +11,7 @@ use crate::partners::{
 use crate::reviews::can_log_in;
 use crate::{
     AccountHasEvents, AccountHasQuarantine, AccountNamed, AccountNotEmpty, GroupInUse, GroupNamed, NoSuchAccount,
-    NoSuchGroup, Outcome, Rejection, State, backlog, configuration, files, legacy, queue, uploads,
+    NoSuchGroup, Outcome, Rejection, State, configuration, files, legacy, queue, uploads,
 };
 
 impl PartnerCommand {
@@ -19,7 +19,7 @@ impl PartnerCommand {
         match self {
             Self::PutAccount(command) => restarting_clocks(state, &command.name, |state| put_account(state, command)),
             Self::StageAccounts { import, part, accounts, now_ms } => {
-                backlog::stage_part(state, *import, *part, accounts, *now_ms)
+                configuration::stage_part(state, *import, *part, accounts, *now_ms)
             }
             Self::RemoveAccount { name } => remove_account(state, name),
             Self::RemoveLogin { account, name } => remove_login(state, account, name),

@@ -1,7 +1,8 @@
 //! The commands for the queue. A resubmission starts a route again, or sends files from the archive.
 
 use super::resubmission::resubmit_transfer;
-use crate::queue::{QueueCommand, begin_step, change_events, claim, complete, publish_events, renew_leases, set_lane};
+use crate::queue::{QueueCommand, claim, publish_events, renew_leases, set_lane};
+use crate::runs::{begin_step, change_events, complete};
 use crate::{Outcome, Rejection, State};
 
 impl QueueCommand {

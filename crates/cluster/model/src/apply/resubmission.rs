@@ -3,10 +3,9 @@
 use crate::ids::{EventId, NodeId, TransferId};
 use crate::names::LaneName;
 use crate::outcome::{Outcome, Rejection};
-use crate::queue::{
-    EventEnd, EventKind, EventRecord, EventStart, EventState, FileSubject, announce_file, finish_event,
-};
+use crate::queue::{EventEnd, EventKind, EventRecord, EventStart, EventState, FileSubject, announce_file};
 use crate::routes::RouteInput;
+use crate::runs::finish_event;
 use crate::state::State;
 use crate::tracking::TransferChange;
 use crate::transfers::{MarkChange, Transfer, TransferNote, TransferState, Undelivered};

@@ -17,6 +17,7 @@ use crate::audit::{self, AuditAction};
 use crate::author::Author;
 use crate::change::{ChangeDescriber, ChangeDescription, FieldChange, Subject, details_of};
 use crate::command::{Command, EncodedCommand};
+use crate::configuration::staging_commands_for;
 use crate::ids::Sha256;
 use crate::legacy::{self, OldValues, changed_values_in_words};
 use crate::names::AccountName;
@@ -207,7 +208,7 @@ fn doubted_attempts(state: &State, command: &Command) -> Option<String> {
 pub(super) fn replay(state: &mut State, by: Author<'_>, change: &HeldChange, now_ms: u64) -> Result<(), Rejection> {
     // Staging the same parts again would discard their draft.
     let is_staged = state.formats().has(crate::Feature::DraftedBatches)
-        && state.backlog.staging_commands_for(&change.command) == change.parts;
+        && staging_commands_for(&state.backlog, &change.command) == change.parts;
     if !is_staged {
         for part in &change.parts {
             state.dispatch(part)?;

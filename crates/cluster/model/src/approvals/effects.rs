@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::command::Command;
+use crate::configuration::staging_commands_for;
 use crate::links::NewLinkSubject;
 use crate::names::AccountName;
 use crate::state::State;
@@ -78,7 +79,7 @@ pub fn effects_of(state: &State, command: &Command) -> Vec<StaffEffect> {
         }
         C::Configuration(ConfigurationCommand::CommitBatch { .. })
         | C::Partners(PartnerCommand::ImportAccounts { .. }) => {
-            state.backlog.staging_commands_for(command).iter().flat_map(|part| effects_of(state, part)).collect()
+            staging_commands_for(&state.backlog, command).iter().flat_map(|part| effects_of(state, part)).collect()
         }
         // The folder at the old server may be any partner's.
         _ if crate::migration::chooses_old_home(state, command) => vec![E::ReadContents.on_all()],

@@ -4,8 +4,8 @@ use super::RequestOutline;
 use crate::queue::EventRecord;
 use crate::text::shortened;
 use crate::{
-    ChangeEvents, Command, Destination, EventAction, EventId, Feature, ResolveAnswer, ResubmitTransfer, State, Step,
-    TransferId, gate, holds,
+    ChangeEvents, ChangeKind, Command, Destination, EventAction, EventId, Feature, ResolveAnswer, ResubmitTransfer,
+    State, Step, TransferId, gate, holds,
 };
 
 /// The events and files that a request decides about.
@@ -155,4 +155,10 @@ fn files_in_words(state: &State, events: &[&EventRecord], transfers: &[TransferI
     };
     let has_one_partner = events.iter().all(|event| event.account == *account);
     Some(format!("{files} of {}", if has_one_partner { account.as_str() } else { "several partners" }))
+}
+
+/// Whether imports wait for an approval, and therefore need a list.
+pub fn requires_import_list(state: &State) -> bool {
+    state.approvals.policy().is_some_and(|policy| policy.holds(ChangeKind::Files))
+        && state.formats().has(Feature::StaffPermits)
 }

@@ -18,6 +18,7 @@ use crate::audit::{self, SYSTEM, audit_action};
 use crate::author::{Author, EMERGENCY_CREDENTIAL, Origin, approvers_in};
 use crate::change::ChangeDescriber;
 use crate::command::{Command, EncodedCommand};
+use crate::configuration::{staging_commands_for, unstage_for};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 use crate::text::shortened;
@@ -152,7 +153,7 @@ fn passed(
 pub(super) fn held_change(state: &State, by: Author<'_>, command: &Command) -> Option<(ChangeKind, HeldChange)> {
     let policy =
         state.approvals.policy().filter(|_| !is_outsider(by.0) && !crate::partners::repeats_key(state, command))?;
-    let parts = state.backlog.staging_commands_for(command);
+    let parts = staging_commands_for(&state.backlog, command);
     let change = HeldChange { parts, command: without_edge_keys(state, command).unwrap_or_else(|| command.clone()) };
     let kinds = change.commands().into_iter().flat_map(|command| kinds_of_change(state, &command, name_of(by)));
     let kind = kinds.filter(|kind| policy.holds(*kind) || is_consent(state, command)).min()?;
@@ -234,7 +235,7 @@ fn hold(
     for (position, command) in (0..).zip(commands) {
         state.approvals.commands.insert((request, position), command);
     }
-    state.backlog.unstage_for(&change.command);
+    unstage_for(&mut state.backlog, &change.command);
     audit_held_change(state, by, request, comparison);
     Ok(Outcome::AwaitsApproval { request, needs_repeat })
 }

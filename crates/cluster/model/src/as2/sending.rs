@@ -5,7 +5,7 @@ use super::outbox::{As2Answer, As2Change, As2Dispatch, As2Result};
 use crate::contents::{self, BlobRecord};
 use crate::ids::{As2DispatchId, EventId, TransferId};
 use crate::outcome::{Outcome, Rejection};
-use crate::queue::{self, EventRecord, EventState};
+use crate::queue::{EventRecord, EventState};
 use crate::runs::{self, DeliveryState};
 use crate::state::State;
 use crate::table::Table;
@@ -110,7 +110,7 @@ pub(super) fn record_as2_receipt(
     match row.state {
         EventState::Waiting { .. } => make_ready(state, event),
         EventState::OutcomeUnknown { step: held, .. } if held == step && was_in_doubt => {
-            queue::revive_event(state, &row, step, None);
+            runs::revive_event(state, &row, step, None);
         }
         EventState::Leased(_) => state.as2.outbox.unseen.insert(event, step),
         _ => {}

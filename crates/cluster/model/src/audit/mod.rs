@@ -42,8 +42,7 @@ use record::AuditIndex;
 pub use record::AuditRecord;
 pub(crate) use record::SYSTEM;
 pub use rejection::AuditRejection;
-pub use retention::check_holds;
-pub(crate) use retention::{check_keeps_rows_since, keeps_all_rows};
+pub(crate) use retention::keeps_all_rows;
 
 /// The audit log, readable as a table, and its key and signature.
 #[derive(Clone, Default)]

@@ -6,13 +6,10 @@ use super::Audit;
 use super::chain::Link;
 use super::evidence_changes::count_removed_audit_row;
 use super::record::AuditRecord;
-use crate::command::Command;
 use crate::ids::AuditId;
-use crate::outcome::Rejection;
-use crate::parameter_names::{AUDIT_WHEN_FULL, MAX_AUDIT_RECORDS};
-use crate::parameters::Parameters;
+use crate::parameter_names::AUDIT_WHEN_FULL;
 use crate::state::State;
-use crate::{BatchRefused, Feature, ParameterChange, ParameterChanges, SetParameters, legacy, tracking};
+use crate::{Feature, legacy, tracking};
 
 /// The maximum number of rows that one command removes for each of the two removal reasons. If the limit is lowered, the log shrinks over
 /// several commands.
@@ -41,16 +38,6 @@ impl Audit {
     }
 }
 
-impl Parameters {
-    fn too_many_audit_rows(&self) -> Rejection {
-        let limit = self.audit_rows_max();
-        let reason = format!(
-            "the audit log cannot hold the rows of this change, because Audit.maxRecords is {limit}: raise it, or make the change in parts"
-        );
-        BatchRefused { reason }.into()
-    }
-}
-
 /// Appends a row, setting its number, time and predecessor.
 pub(super) fn add_audit_row(state: &mut State, row: AuditRecord) {
     // The newest row is always kept, because numbering continues from it.
@@ -71,26 +58,6 @@ pub(super) fn add_audit_row(state: &mut State, row: AuditRecord) {
         }
         remove_audit_row(state, oldest);
     }
-}
-
-/// Fails if the log has already dropped rows that were added since `earlier`, because the change has more rows than the log holds.
-pub(crate) fn check_keeps_rows_since(state: &State, earlier: &State) -> Result<(), Rejection> {
-    let first = AuditId(earlier.audit.last().map_or(1, |(id, _)| id.0 + 1));
-    if !legacy::describes_changes(state)
-        || keeps_all_rows(state)
-        || state.audit.first().is_none_or(|(oldest, _)| *oldest <= first)
-    {
-        return Ok(());
-    }
-    Err(state.parameters.too_many_audit_rows())
-}
-
-/// Predicts that refusal from the number of commands, for a dry run. A batch that sets the limit itself is not judged.
-pub fn check_holds(state: &State, commands: &[Command]) -> Result<(), Rejection> {
-    let sets_limit = |command: &Command| matches!(command, Command::Parameters(SetParameters { changes: ParameterChanges::One(ParameterChange { name, .. }), .. }) if name == MAX_AUDIT_RECORDS);
-    let rows = commands.iter().filter(|command| command.is_of_configuration()).count() as u64;
-    let fits = rows < state.parameters.audit_rows_max() || commands.iter().any(sets_limit);
-    if fits || keeps_all_rows(state) { Ok(()) } else { Err(state.parameters.too_many_audit_rows()) }
 }
 
 fn append_audit_row(state: &mut State, row: AuditRecord) {

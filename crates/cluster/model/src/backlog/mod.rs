@@ -16,7 +16,7 @@ use crate::table::Table;
 
 pub(crate) use jobs::{Job, queue_job, work_off};
 pub(crate) use rejected_names::queue_names_of;
-pub(crate) use staging::{PART_BYTES_MAX, Stageable, StagedPart, in_parts, stage_part};
+pub(crate) use staging::{PART_BYTES_MAX, Stageable, StagedPart, in_parts, put_part};
 
 /// The work that later commands finish.
 #[derive(Clone, Default)]

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::{Job, queue_job};
-use crate::files::{self, Folder, OwnedPath, Walk};
+use crate::files::{self, Folder, OwnedPath, Walk, may_have_names};
 use crate::ids::BlobId;
 use crate::names::AccountName;
 use crate::state::State;
@@ -94,18 +94,6 @@ pub(super) fn drop_own_names(
         state.backlog.append(job);
     }
     None
-}
-
-/// Whether held contents have references besides those of the quarantine, the archive, their events and the run that scanned them.
-fn may_have_names(state: &State, blob: BlobId) -> bool {
-    let row = state.files.quarantine().get(&blob);
-    let run_files = row.and_then(|row| state.runs.files().get(&row.event)).map_or(&[][..], Vec::as_slice);
-    let known = usize::from(row.is_some())
-        + state.archive.references_to(blob) as usize
-        + state.queue.events_of_contents(blob).count()
-        + usize::from(run_files.iter().any(|one| one.file.blob == blob));
-    let has_more = state.contents.row_of(blob).is_some_and(|row| row.references as usize > known);
-    state.contents.is_held(blob) && (has_more || !state.contents.recounts().is_empty())
 }
 
 /// Returns the names that were found, and where the search has stopped for lack of `items`.

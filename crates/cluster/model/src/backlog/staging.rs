@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 
 use super::Backlog;
 use super::jobs::{Job, queue_job};
+use crate::NewAccount;
 use crate::command::{Command, EncodedCommand};
-use crate::outcome::{Outcome, Rejection};
+use crate::outcome::Rejection;
 use crate::state::State;
-use crate::{CommitBatch, ImportAccounts, NewAccount};
 
 /// Leaves room for the other fields of the command.
 pub(crate) const PART_BYTES_MAX: usize = Command::BYTES_MAX - 1024;
@@ -89,24 +89,6 @@ impl Backlog {
         own.map(|(_, staged)| staged.staged_ms).chain(of_import.map(|(_, staged)| staged.staged_ms)).max()
     }
 
-    /// The commands that would stage the parts of a final command again. Other commands have none.
-    pub(crate) fn staging_commands_for(&self, command: &Command) -> Vec<Command> {
-        match command {
-            Command::Configuration(CommitBatch { batch, .. }) => self.staging_commands::<EncodedCommand>(*batch),
-            Command::Partners(ImportAccounts { import, .. }) => self.staging_commands::<NewAccount>(*import),
-            _ => Vec::new(),
-        }
-    }
-
-    /// Drops the parts of a final command.
-    pub(crate) fn unstage_for(&mut self, command: &Command) {
-        match command {
-            Command::Configuration(CommitBatch { batch, .. }) => self.unstage_change::<EncodedCommand>(*batch),
-            Command::Partners(ImportAccounts { import, .. }) => self.unstage_change::<NewAccount>(*import),
-            _ => {}
-        }
-    }
-
     pub(crate) fn unstage_change<T: Stageable>(&mut self, change: u128) {
         self.drop_staged_parts::<T>(|staged| staged.change == change);
     }
@@ -117,7 +99,7 @@ impl Backlog {
         self.drop_staged_parts::<EncodedCommand>(|staged| has_expired(staged.staged_ms));
     }
 
-    fn staging_commands<T: Stageable>(&self, change: u128) -> Vec<Command> {
+    pub(crate) fn staging_commands<T: Stageable>(&self, change: u128) -> Vec<Command> {
         let parts = self.parts_of_change::<T>(change).into_iter();
         parts.map(|(part, items)| T::staging_command(change, part, items.to_vec(), 0)).collect()
     }
@@ -140,16 +122,8 @@ impl Backlog {
     }
 }
 
-/// Staging a part again replaces it, so a proposal with an unknown outcome may be repeated.
-pub(crate) fn stage_part<T: Stageable>(
-    state: &mut State,
-    change: u128,
-    part: u32,
-    items: &[T],
-    now_ms: u64,
-) -> Result<Outcome, Rejection> {
-    state.advance_clock(now_ms);
-    crate::configuration::forget_draft_of(&mut state.configuration, change);
+/// Replaces a part with the same number, and drops the oldest part if there are too many.
+pub(crate) fn put_part<T: Stageable>(state: &mut State, change: u128, part: u32, items: &[T]) {
     state.backlog.drop_staged_parts::<T>(|staged| (staged.change, staged.part) == (change, part));
     let staged: Vec<u64> = state.backlog.staged_parts::<T>().map(|(number, _)| number).collect();
     if staged.len() >= T::PARTS_MAX {
@@ -157,5 +131,4 @@ pub(crate) fn stage_part<T: Stageable>(
     }
     let staged_ms = state.header.clock_ms;
     queue_job(state, T::job_of(StagedPart { change, part, items: items.to_vec(), staged_ms }));
-    Ok(Outcome::Done)
 }

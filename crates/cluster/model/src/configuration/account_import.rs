@@ -1,5 +1,6 @@
 //! Atomic account imports: either all accounts are created or none.
 
+use super::audit_rows::check_keeps_rows_since;
 use super::{adopt_import, note_manual_account};
 use crate::apply::action_of;
 use crate::author::Author;
@@ -94,7 +95,7 @@ pub(crate) fn import_accounts(
     let drafted = adopt_import(&mut next, by, import, parts);
     next.backlog.unstage_change::<NewAccount>(import);
     add_imported(&mut next, by, &accounts[drafted..], now_ms)?;
-    audit::check_keeps_rows_since(&next, state)?;
+    check_keeps_rows_since(&next, state)?;
     *state = next;
     Ok(Outcome::Done)
 }
@@ -121,7 +122,7 @@ pub(crate) fn add_imported(
             imported.partners.note_key_maker(state, &account.name, key, by);
         }
     }
-    audit::check_keeps_rows_since(&imported, state)?;
+    check_keeps_rows_since(&imported, state)?;
     *state = imported;
     accounts.iter().for_each(|account| note_manual_account(state, &account.name, &by.0.who));
     Ok(())

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::audit_rows::check_keeps_rows_since;
 use super::draft::{BatchDraft, DraftKey, forget_draft_of};
 use super::manual::{FileItem, digest_of_item, noting_manual_changes, settle_item};
 use crate::audit::{self, audit_action};
@@ -241,7 +242,7 @@ pub(crate) fn commit_batch(
         }
     }
     crate::grants::follow_credential_changes(&mut next, state, by, commands);
-    audit::check_keeps_rows_since(&next, state)?;
+    check_keeps_rows_since(&next, state)?;
     *state = next;
     Ok(Outcome::Done)
 }

@@ -3,8 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::draft;
+use super::staging::stage_part;
 use crate::author::Origin;
-use crate::{EncodedCommand, FileItem, Outcome, Rejection, State, backlog};
+use crate::{EncodedCommand, FileItem, Outcome, Rejection, State};
 
 /// A command that concerns the configuration as a whole.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,9 +35,7 @@ pub enum ConfigurationCommand {
 impl ConfigurationCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
-            Self::StageBatch { batch, part, commands, now_ms } => {
-                backlog::stage_part(state, *batch, *part, commands, *now_ms)
-            }
+            Self::StageBatch { batch, part, commands, now_ms } => stage_part(state, *batch, *part, commands, *now_ms),
             Self::DraftBatch { batch, parts, origin, credential } => {
                 draft::continue_draft(state, (origin, credential.as_str()), *batch, *parts);
                 Ok(Outcome::Done)

@@ -9,10 +9,13 @@
 //! | `references` | the settings that name an account, a group or an integration |
 //! | `manual` | changes by hand, which a configuration file must not undo |
 //! | `account_import` | many new accounts in one step |
+//! | `audit_rows` | changes that are too large for the audit log |
+//! | `staging` | the staged parts of batches and imports |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 pub(crate) mod access;
 mod account_import;
+mod audit_rows;
 mod batches;
 mod command;
 mod draft;
@@ -20,6 +23,7 @@ mod manual;
 mod references;
 mod rejection;
 pub(crate) mod snapshot;
+mod staging;
 
 use crate::table::Table;
 
@@ -27,6 +31,7 @@ use crate::correction::Correction;
 pub use crate::routes::{RouteInUse, routes_in_use};
 pub use access::AccessDeclaration;
 pub(crate) use account_import::import_accounts;
+pub use audit_rows::check_audit_room;
 pub use batches::batch_of;
 pub(crate) use batches::{commit_batch, configuration_digest};
 pub use command::ConfigurationCommand;
@@ -43,6 +48,7 @@ pub use references::{
     routes_of_account, routes_to_any_account, senders_to, users_of_account, users_of_group, users_of_integration,
 };
 pub use rejection::ConfigurationRejection;
+pub(crate) use staging::{stage_part, staging_commands_for, unstage_for};
 
 /// The record of the changes that were made by hand.
 #[derive(Clone, Default)]

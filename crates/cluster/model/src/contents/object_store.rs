@@ -3,7 +3,6 @@
 use serde::{Deserialize, Serialize};
 
 use super::Contents;
-use crate::NoSuchIntegration;
 use crate::ids::BlobId;
 use crate::names::IntegrationName;
 use crate::ordered_map::{OrderedMap, OrderedSet};
@@ -146,6 +145,7 @@ impl Contents {
     }
 }
 
+/// The caller has checked that the site exists.
 pub(crate) fn change_object(
     state: &mut State,
     blob: BlobId,
@@ -154,9 +154,6 @@ pub(crate) fn change_object(
 ) -> Result<Outcome, Rejection> {
     let is_evicted = state.contents.get(&blob).is_some_and(|row| row.holders.is_empty());
     match change {
-        ObjectChange::Copied { site } | ObjectChange::Begun { site } if !state.integrations.contains(site) => {
-            return Err(NoSuchIntegration { name: site.clone() }.into());
-        }
         ObjectChange::Copied { site } if !state.contents.objects.contains(&blob) => {
             state.advance_clock(now_ms);
             state

@@ -6,12 +6,12 @@ use super::arrival::{Receiver, WayIn, path_before_numbering};
 use super::entries::{dated_after_former, keeping, release_entry_contents};
 use super::file::FileRecord;
 use super::folder::Entry;
+use super::routing::{Routing, start_route};
 use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::parameters::temporary_names;
 use crate::protocol::Protocol;
 use crate::queue::EventRecord;
-use crate::routes::{self, Routing};
 use crate::runs::WorkFile;
 use crate::state::State;
 use crate::tracking::{self, Activity, ActivityKind, DownloadedFile};
@@ -79,7 +79,7 @@ pub(super) fn arrive_moved(state: &mut State, arrival: &Arrival<'_>, routing: Ro
     }
     uploads::end_attempts(state, account, path);
     let is_new = matches!(routing, Routing::NewTransfer { .. });
-    let event = routes::start_route(state, arrival, routing);
+    let event = start_route(state, arrival, routing);
     crate::recovery::note_repeated_upload(state, arrival);
     if matches!(arrival.way, WayIn::Rename | WayIn::Copy) {
         let place = WorkFile { account: arrival.account.clone(), file: file.subject(arrival.path.clone()) };

@@ -8,11 +8,13 @@ use super::arrival::WayIn;
 use super::arrivals::{Arrival, arrive_moved};
 use super::budget::{Footprint, check_budget, check_extent, check_growth, check_time};
 use super::command::RenameBasis;
-use super::file::{FileRecord, Properties, property_bytes};
+use super::file::FileRecord;
 use super::folder::{Entry, Folder, FolderMode, Walk};
+use super::handing_in::note_new_name;
 use super::implied_folders::{check_new_name, occupant};
 use super::leftovers::Leftover;
 use super::moved_folders::{Relocation, is_small};
+use super::routing::{Routing, plan_new_name};
 use super::shared_folder::{OwnedPath, check_unshared};
 use crate::backlog::{self, Job};
 use crate::contents::{self, Change};
@@ -20,7 +22,8 @@ use crate::history::{self, Amendment};
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
-use crate::routes::{self, Routing};
+use crate::properties::{Properties, property_bytes};
+use crate::routes;
 use crate::state::State;
 use crate::transfers::{self, NameBound};
 use crate::{
@@ -199,10 +202,8 @@ pub(super) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outco
     }
     let relocation = Relocation { way: WayIn::Rename, account, from, to };
     relocation.check_folder(state, &entry, *now_ms)?;
-    let routing = entry
-        .file()
-        .map(|file| routes::plan_new_name(state, WayIn::Rename, account, from, to, file, *now_ms))
-        .transpose()?;
+    let routing =
+        entry.file().map(|file| plan_new_name(state, WayIn::Rename, account, from, to, file, *now_ms)).transpose()?;
     state.advance_clock(*now_ms);
     if let Some(leftover) = leftover {
         leftover.move_aside(state, account, to);
@@ -212,7 +213,7 @@ pub(super) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outco
     match entry.file().cloned().zip(routing) {
         Some((file, routing)) => {
             route_later(state, file.transfer, account, from, to);
-            routes::note_new_name(state, account, from, to, &file, &routing);
+            note_new_name(state, account, from, to, &file, &routing);
             arrive_renamed(state, Arrival::new(WayIn::Rename, account, to, file, *now_ms), &old.owner, routing)
         }
         None => put_folder(state, &relocation, &old, &new, entry),
@@ -248,7 +249,7 @@ pub(super) fn copy_entry(state: &mut State, command: &CopyEntry) -> Result<Outco
     relocation.check_folder(state, &entry, *now_ms)?;
     let routing = match entry.file() {
         Some(file) if legacy::has_arrivals(state) => {
-            routes::plan_new_name(state, WayIn::Copy, account, from, to, file, *now_ms)?
+            plan_new_name(state, WayIn::Copy, account, from, to, file, *now_ms)?
         }
         _ => Routing::None,
     };
@@ -256,7 +257,7 @@ pub(super) fn copy_entry(state: &mut State, command: &CopyEntry) -> Result<Outco
     // The contents must not lose their last reference between the two updates.
     match &entry {
         Entry::File(file) => {
-            routes::note_new_name(state, account, from, to, file, &routing);
+            note_new_name(state, account, from, to, file, &routing);
             state.contents.refer_to(file.blob);
             let arrival = Arrival::new(WayIn::Copy, account, to, FileRecord::clone(file), *now_ms);
             arrive_renamed(state, arrival, &old.owner, routing);
@@ -294,7 +295,7 @@ fn put_folder(state: &mut State, relocation: &Relocation<'_>, old: &OwnedPath<'_
             route_later(state, file.transfer, account, &from, &to);
         }
         let routing = Routing::in_moved_folder(state, way, account, &from, &to, file);
-        routes::note_new_name(state, account, &from, &to, file, &routing);
+        note_new_name(state, account, &from, &to, file, &routing);
         if old.owner != new.owner || !matches!(routing, Routing::None) {
             state.contents.refer_to(file.blob);
             arrive_renamed(state, Arrival::new(way, account, &to, file.clone(), now_ms), &old.owner, routing);
@@ -315,7 +316,7 @@ pub(crate) fn route_renamed(state: &mut State, id: TransferId, account: &Account
     let Some(file) = state.file(account, to).filter(|file| file.transfer == id).cloned() else { return };
     let owner = state.owner_of(account, to.as_str());
     let now_ms = state.header.clock_ms;
-    let planned = routes::plan_new_name(state, WayIn::Rename, account, from, to, &file, now_ms);
+    let planned = plan_new_name(state, WayIn::Rename, account, from, to, &file, now_ms);
     if let Ok(routing @ Routing::FinalName { .. }) = planned {
         state.contents.refer_to(file.blob);
         arrive_renamed(state, Arrival::new(WayIn::Rename, account, to, file, now_ms), &owner, routing);

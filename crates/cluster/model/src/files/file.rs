@@ -1,11 +1,9 @@
 //! The rows of an account's files.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
-
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{BlobId, Sha256, TransferId};
+use crate::properties::Properties;
 
 /// The latest time that a file or folder may have: 9999-12-30 00:00 UTC. HTTP, FTP and JSON dates cannot express much later ones.
 pub const TIME_MAX_MS: u64 = 253_402_128_000_000;
@@ -37,14 +35,6 @@ impl FileRecord {
     pub fn subject(&self, path: crate::FilePath) -> crate::FileSubject {
         crate::FileSubject { path, blob: self.blob, length: self.length, sha256: self.sha256, transfer: self.transfer }
     }
-}
-
-/// Properties that clients have set on a file or folder, by name. The state does not interpret them. An empty map is always stored as
-/// `None`.
-pub type Properties = Option<Arc<BTreeMap<String, String>>>;
-
-pub(crate) fn property_bytes(properties: &Properties) -> u64 {
-    properties.iter().flat_map(|all| all.iter()).map(|(name, value)| (name.len() + value.len()) as u64).sum()
 }
 
 /// The storage used by an account or a folder.

@@ -6,10 +6,11 @@
 use super::arrival::WayIn;
 use super::arrivals::Arrival;
 use super::entries::{arrive_renamed, replace};
+use super::routing::{Routing, plan_new_name};
 use super::{FileRecord, Numbering, unused_name};
 use crate::names::{AccountName, FilePath};
 use crate::parameters::temporary_names;
-use crate::routes::{self, Routing};
+use crate::routes;
 use crate::runs::{self, WorkFile};
 use crate::state::State;
 use crate::{MoveEntry, Replaces};
@@ -30,7 +31,7 @@ impl Leftover {
         if !is_own || !temporary_names(state).contain(from.file_name()) {
             return None;
         }
-        let routing = routes::plan_new_name(state, WayIn::Rename, account, from, to, upload, *now_ms).ok()?;
+        let routing = plan_new_name(state, WayIn::Rename, account, from, to, upload, *now_ms).ok()?;
         let is_selected = runs::reserved_by_others(state, account, to, file);
         routing.route().filter(|route| route.has_work_area() && !is_selected)?;
         // A schedule may look for the earlier file by its name.

@@ -15,6 +15,8 @@
 //! | `expiries` | files that are kept for a limited time |
 //! | `quarantine` | files that await a scan, and rejected files |
 //! | `leftovers` | earlier files that would block the name of an upload |
+//! | `routing` | the route of an arriving file |
+//! | `handing_in` | files that are moved to a place which another route serves |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod arrival;
@@ -25,6 +27,7 @@ mod entries;
 mod expiries;
 mod file;
 mod folder;
+mod handing_in;
 mod implied_folders;
 mod leftovers;
 mod lock;
@@ -33,6 +36,7 @@ mod moved_transfers;
 mod numbering;
 mod quarantine;
 mod rejection;
+mod routing;
 mod shared_folder;
 pub(crate) mod snapshot;
 mod storing;
@@ -48,6 +52,7 @@ use crate::indexed_table::IndexedTable;
 use crate::table::Table;
 
 pub use crate::parameters::{TemporaryNames, temporary_names};
+pub use crate::properties::Properties;
 pub use arrival::{ArrivalNotes, Receiver, WayIn, name_before_numbering};
 pub(crate) use arrival::{Provenance, path_before_numbering};
 pub(crate) use arrivals::{Arrival, arrive};
@@ -62,7 +67,7 @@ pub(crate) use entries::{
     replace,
 };
 pub(crate) use expiries::{ExpiryKey, FileExpiry, expire_after, expire_files, prolong_expiries, restore_expiry};
-pub use file::{FileRecord, Properties, TIME_MAX_MS, Usage};
+pub use file::{FileRecord, TIME_MAX_MS, Usage};
 pub use folder::{Entry, Folder, FolderRecord};
 pub(crate) use folder::{Extent, FolderMode, OwnedBlobWalk, Walk};
 pub use implied_folders::check_name;
@@ -73,8 +78,9 @@ pub(crate) use moved_transfers::{MovedFolder, follow_folder};
 pub use numbering::free_name;
 pub(crate) use numbering::{NUMBERED_MAX, Numbering, free_number, unused_name};
 pub use quarantine::QuarantinedFile;
-pub(crate) use quarantine::{expire_quarantine, quarantine_late_file, quarantine_unscanned, scanned};
+pub(crate) use quarantine::{expire_quarantine, may_have_names, quarantine_late_file, quarantine_unscanned, scanned};
 pub use rejection::FileRejection;
+pub(crate) use routing::{Routing, check_plan, plan_route};
 pub(crate) use shared_folder::{OwnedPath, check_unshared, shares_folder};
 pub use shared_folder::{SharedFolder, place_of};
 pub use storing::check_room_for_file;

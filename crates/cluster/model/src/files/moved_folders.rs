@@ -3,6 +3,7 @@
 use super::arrival::WayIn;
 use super::folder::{Entry, Folder, Walk};
 use super::lock::is_within;
+use super::routing::plan_new_name;
 use crate::NotRouted;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
@@ -46,7 +47,7 @@ impl Relocation<'_> {
         for (rest, file) in Walk::of(folder).files() {
             let Ok(from) = FilePath::parse(&format!("{}/{rest}", self.from)) else { continue };
             let Ok(to) = FilePath::parse(&format!("{}/{rest}", self.to)) else { continue };
-            match routes::plan_new_name(state, self.way, self.account, &from, &to, file, now_ms) {
+            match plan_new_name(state, self.way, self.account, &from, &to, file, now_ms) {
                 Err(rejection @ (Rejection::Routes(_) | Rejection::Queue(_))) => return Err(rejection),
                 Ok(routing) if routing.route().is_some() => {
                     state.queue.check_room(state.parameters.queue_bounds(), new_events, 0)?;

@@ -6,9 +6,9 @@ use super::arrival::WayIn;
 use super::arrivals::Arrival;
 use super::entries::arrive_renamed;
 use super::folder::Walk;
+use super::routing::{Routing, plan_new_name};
 use crate::backlog::Job;
 use crate::names::{AccountName, FilePath};
-use crate::routes::{self, Routing};
 use crate::state::State;
 use crate::transfers::{self, NameBound};
 
@@ -49,7 +49,7 @@ fn follow_file(state: &mut State, account: &AccountName, to: &FilePath) {
     let Some(file) = state.file(account, to).cloned() else { return };
     let Some(row) = state.transfer(file.transfer).filter(|row| row.path != *to) else { return };
     let now_ms = state.clock_ms();
-    match routes::plan_new_name(state, WayIn::Rename, account, &row.path, to, &file, now_ms) {
+    match plan_new_name(state, WayIn::Rename, account, &row.path, to, &file, now_ms) {
         Ok(routing @ Routing::FinalName { .. }) if routing.route().is_none() => {
             let owner = state.owner_of(account, to.as_str());
             state.contents.refer_to(file.blob);

@@ -16,7 +16,7 @@ use crate::ids::{BlobId, EventId};
 use crate::indexed_table::IndexedRow;
 use crate::names::{AccountName, IntegrationName};
 use crate::outcome::{Outcome, Rejection};
-use crate::queue::{self, EventEnd, EventRecord, EventState};
+use crate::queue::{EventEnd, EventRecord, EventState};
 use crate::routes::Step;
 use crate::runs::{self, Naming, WorkFile};
 use crate::state::State;
@@ -221,7 +221,7 @@ pub(super) fn end_quarantine(state: &mut State, blob: BlobId, releases: bool) ->
         let row = row.clone();
         leave_quarantine(state, &row, Some(&failure));
         crate::file_archive::drop_rejected(state, row.original.file.transfer, blob);
-        queue::finish_event(state, row.event, EventEnd::Discarded, Some(&failure));
+        runs::finish_event(state, row.event, EventEnd::Discarded, Some(&failure));
         state.files.quarantine.remove(&blob);
         contents::release_content(state, blob);
         return Ok(Outcome::Done);
@@ -233,7 +233,7 @@ pub(super) fn end_quarantine(state: &mut State, blob: BlobId, releases: bool) ->
         |event: &EventRecord| !state.runs.work_files(event).iter().any(|one| state.contents.is_held(one.file.blob));
     if let Some(event) = event.filter(is_free) {
         let is_at_scan = event.route.steps.get(event.next_step as usize).and_then(Step::scanner).is_some();
-        queue::revive_event(state, &event, event.next_step + u32::from(is_at_scan), None);
+        runs::revive_event(state, &event, event.next_step + u32::from(is_at_scan), None);
     }
     Ok(Outcome::Done)
 }
@@ -280,4 +280,16 @@ pub(crate) fn quarantine_late_file(state: &mut State, row: &QuarantinedFile) -> 
     state.transfers.change(file.transfer, |row| row.notes.change(|notes| notes.quarantined += 1));
     tracking::track(state, file.transfer, TransferChange::Quarantined);
     Ok(())
+}
+
+/// Whether held contents have references besides those of the quarantine, the archive, their events and the run that scanned them.
+pub(crate) fn may_have_names(state: &State, blob: BlobId) -> bool {
+    let row = state.files.quarantine().get(&blob);
+    let run_files = row.and_then(|row| state.runs.files().get(&row.event)).map_or(&[][..], Vec::as_slice);
+    let known = usize::from(row.is_some())
+        + state.archive.references_to(blob) as usize
+        + state.queue.events_of_contents(blob).count()
+        + usize::from(run_files.iter().any(|one| one.file.blob == blob));
+    let has_more = state.contents.row_of(blob).is_some_and(|row| row.references as usize > known);
+    state.contents.is_held(blob) && (has_more || !state.contents.recounts().is_empty())
 }

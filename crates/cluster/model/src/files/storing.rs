@@ -7,14 +7,15 @@ use super::entries::{arrive_renamed, check_place, check_room_of, replace, route_
 use super::file::FileRecord;
 use super::folder::Entry;
 use super::implied_folders::occupant;
+use super::routing::{RoutePlan, Routing, check_plan, hand_over_mark, plan_new_name, plan_route, plan_to_wait};
 use super::shared_folder::OwnedPath;
 use crate::contents::{self, BlobRecord};
 use crate::ids::{EventId, NodeId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath, IntegrationName};
 use crate::outcome::{Outcome, Rejection};
 use crate::parameters::temporary_names;
-use crate::queue::{self, EventEnd, EventState};
-use crate::routes::{self, RouteInput, RoutePlan, Routing};
+use crate::queue::{EventEnd, EventState};
+use crate::routes::{self, RouteInput};
 use crate::sparse::Sparse;
 use crate::state::State;
 use crate::transfers::{self, NameBound, Transfer, TransferState, Undelivered};
@@ -150,11 +151,11 @@ pub(crate) fn check_file(
     }
     let can_refuse = !is_fetched && !is_placeholder;
     let plan = if is_final {
-        routes::plan_route(state, account, &file, scanner.as_ref(), can_refuse)?
+        plan_route(state, account, &file, scanner.as_ref(), can_refuse)?
     } else {
-        routes::plan_to_wait(state, path)
+        plan_to_wait(state, path)
     };
-    routes::check_plan(state, &plan)?;
+    check_plan(state, &plan)?;
     let way = match condition {
         PutCondition::Extends(Some(_)) | PutCondition::Block(Some(_)) => WayIn::Append,
         PutCondition::Continues(_) => WayIn::Resume,
@@ -209,7 +210,7 @@ pub(crate) fn record_file(state: &mut State, command: &FileStored, target: FileT
         withdraw_beginning(state, former.transfer, transfer);
     }
     if let Some(former) = former.as_ref().filter(|former| former.length == 0 || way == WayIn::Append) {
-        routes::hand_over_mark(state, former, transfer);
+        hand_over_mark(state, former, transfer);
     }
     let growing = gate::GrowingFile { upload: command, transfer, route: plan.route() };
     match &former {
@@ -261,7 +262,7 @@ fn withdraw_beginning(state: &mut State, transfer: TransferId, next: TransferId)
         if legacy::has_arrivals(state) {
             state.transfers.mark_transfer(transfer, Some(Undelivered::ContinuedBy(next)));
         }
-        queue::finish_event(state, event, EventEnd::Cancelled, None);
+        crate::runs::finish_event(state, event, EventEnd::Cancelled, None);
     }
 }
 
@@ -406,7 +407,7 @@ pub(super) fn move_file(
     if old.owner != new.owner {
         check_room_of(state, &new, &entry)?;
     }
-    let routing = routes::plan_new_name(state, WayIn::Rename, account, from, to, &record, now_ms)?;
+    let routing = plan_new_name(state, WayIn::Rename, account, from, to, &record, now_ms)?;
     state.advance_clock(now_ms);
     route_later(state, record.transfer, account, from, to);
     // Add the new name before removing the old one, so that the contents never lose their last reference.

@@ -13,7 +13,7 @@ use super::ruling::Ruling;
 use super::share_entries::{departures_to_shares, note_entries};
 use crate::holds::{self, HoldRequest};
 use crate::outcome::Outcome;
-use crate::queue::{self, EventEnd, EventRecord};
+use crate::queue::{EventEnd, EventRecord};
 use crate::routes::Step;
 use crate::runs::{DeliveryState, RunChange};
 use crate::state::State;
@@ -271,8 +271,8 @@ pub(crate) fn end_barred_run(state: &mut State, event: &EventRecord, failure: &s
         && event.file().is_some()
     {
         transfers::spread_success(state, event);
-        queue::finish_event(state, event.id, EventEnd::Cancelled, None);
+        runs::finish_event(state, event.id, EventEnd::Cancelled, None);
     } else {
-        queue::finish_event(state, event.id, EventEnd::Discarded, Some(failure));
+        runs::finish_event(state, event.id, EventEnd::Discarded, Some(failure));
     }
 }

@@ -1,7 +1,5 @@
 //! Releases or rejects a held run, and records the decision in the transfers of its files.
 
-use serde::{Deserialize, Serialize};
-
 use super::hold::{Hold, HoldDecision};
 use super::holding::one_line;
 use crate::audit::SYSTEM;
@@ -9,29 +7,13 @@ use crate::author::{Author, approvers_in};
 use crate::gate::{self, Bar};
 use crate::ids::{EventId, TransferId};
 use crate::outcome::Rejection;
-use crate::queue::{self, EventEnd, EventRecord, EventState};
+use crate::queue::{DecisionRequest, EventEnd, EventRecord, EventState};
 use crate::routes::passing_steps;
 use crate::runs::FileFault;
 use crate::state::State;
 use crate::{WrongEventState, approvals, expectations, transfers};
 
 const DOUBT: &str = "; it may already have been delivered without a record";
-
-/// A person's decision about the events of one command.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct DecisionRequest {
-    /// For each event, in the same order, the [attempt](Hold::attempt) of the hold that the person has seen. A decision that arrives
-    /// late therefore cannot answer a later hold of the same run.
-    pub attempts: Vec<u32>,
-    pub comment: String,
-    /// The number of [earlier copies](gate::earlier_copies) that the person has seen. It counts only in a decision about one event.
-    #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
-    pub copies: u32,
-    /// The released file takes the place of the hold's earlier file, which is then never delivered.
-    #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
-    pub withdraws_earlier: bool,
-}
 
 impl DecisionRequest {
     /// Whether the decision would change at least one of its events now.
@@ -148,7 +130,7 @@ pub(crate) fn release(
     for event in [event].into_iter().chain(&events) {
         if let Some(hold) = record(state, event, &decision) {
             gate::note_release(state, event, &hold);
-            queue::revive_event(state, event, hold.continues_at, None);
+            crate::runs::revive_event(state, event, hold.continues_at, None);
         }
     }
     Ok(())
@@ -272,10 +254,10 @@ pub(crate) fn reject(
         && event.file().is_some_and(|file| gate::is_only_doubted(state, file.transfer));
     let failure = if is_doubted { format!("{failure}{DOUBT}") } else { failure };
     if repeats_processed && !is_unsent && !is_doubted {
-        queue::finish_event(state, event.id, EventEnd::Cancelled, None);
+        crate::runs::finish_event(state, event.id, EventEnd::Cancelled, None);
         return Ok(());
     }
-    queue::finish_event(state, event.id, EventEnd::Discarded, Some(&failure));
+    crate::runs::finish_event(state, event.id, EventEnd::Discarded, Some(&failure));
     if let Some(file) = event.file() {
         transfers::keep_fault(state, file.transfer, Some(FileFault::Refused));
         // The sender still owes a good file.

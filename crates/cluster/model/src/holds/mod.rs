@@ -18,7 +18,7 @@ mod holding;
 mod mail;
 mod withheld;
 
-pub use decisions::DecisionRequest;
+pub use crate::queue::DecisionRequest;
 pub(crate) use decisions::{end_continued_runs, lift, reject, release};
 pub use hold::{Hold, HoldDecision, HoldRequest};
 pub(crate) use holding::{await_decision, hold_run};

@@ -4,8 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::{ChangeKind, Feature, State};
-
 /// Everything that an import may do in one account. Paths are in the composed Unicode form.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -20,12 +18,6 @@ pub struct ImportList {
 impl ImportList {
     /// The limit for the lists of one request as JSON, which must fit into one entry of the log.
     pub const BYTES_MAX: usize = 400 << 10;
-
-    /// Whether imports wait for an approval, and therefore need a list.
-    pub fn is_required(state: &State) -> bool {
-        state.approvals.policy().is_some_and(|policy| policy.holds(ChangeKind::Files))
-            && state.formats().has(Feature::StaffPermits)
-    }
 
     /// An import with an empty list can only compare.
     pub fn is_empty(&self) -> bool {

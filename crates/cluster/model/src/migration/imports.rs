@@ -10,12 +10,11 @@ use super::ImportList;
 use super::copies::{ImportedCopy, key_of};
 use crate::audit::{self, AuditAction};
 use crate::author::Origin;
-use crate::files::{self, Arrival, Entry, FileRecord, WayIn};
+use crate::files::{self, Arrival, Entry, FileRecord, Routing, WayIn};
 use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath, IntegrationName};
 use crate::outcome::{Outcome, Rejection};
 use crate::partners::composed_alias;
-use crate::routes::Routing;
 use crate::state::State;
 use crate::{
     BlobTaken, FileStored, ImportIntoShare, ImportTooWide, NoOpenImport, NoSuchAccount, NotImported, NotInImportList,

@@ -115,3 +115,19 @@ impl EventAction {
         matches!(self, Self::Release(request) | Self::Reject(request) if request.copies > 0 || request.withdraws_earlier)
     }
 }
+
+/// A person's decision about the events of one command.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DecisionRequest {
+    /// For each event, in the same order, the [attempt](crate::Hold::attempt) of the hold that the person has seen. A decision that arrives
+    /// late therefore cannot answer a later hold of the same run.
+    pub attempts: Vec<u32>,
+    pub comment: String,
+    /// The number of [earlier copies](crate::gate::earlier_copies) that the person has seen. It counts only in a decision about one event.
+    #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
+    pub copies: u32,
+    /// The released file takes the place of the hold's earlier file, which is then never delivered.
+    #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
+    pub withdraws_earlier: bool,
+}

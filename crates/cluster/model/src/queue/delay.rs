@@ -12,7 +12,7 @@ const POSTPONED_MAX_MS: u64 = 24 * 3600 * 1000;
 
 /// The cause of a retry, which determines its delay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Cause {
+pub(crate) enum Cause {
     /// The step's receiver failed, or the step found a problem.
     Step,
     /// A problem in this cluster, such as a disk failure, a missing copy or no quorum.
@@ -24,7 +24,7 @@ pub(super) enum Cause {
 impl Parameters {
     /// The delay before attempt number `failures + 1`. The first delay comes from the parameter, and each later one is multiplied by the
     /// factor, up to the maximum.
-    pub(super) fn retry_delay_ms(&self, id: EventId, failures: u32, cause: Cause) -> u64 {
+    pub(crate) fn retry_delay_ms(&self, id: EventId, failures: u32, cause: Cause) -> u64 {
         let name = match cause {
             Cause::Step | Cause::Postponed { .. } => parameter_names::RETRY_DELAY,
             Cause::Internal => parameter_names::INTERNAL_RETRY_DELAY,

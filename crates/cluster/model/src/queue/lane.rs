@@ -6,11 +6,11 @@
 use serde::{Deserialize, Serialize};
 
 use super::Queue;
-use crate::TooManyLanes;
 use crate::ids::LaneId;
 use crate::names::{AccountName, LaneName};
-use crate::outcome::Rejection;
+use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
+use crate::{LaneWeight, TooManyLanes};
 
 /// The maximum number of lanes in a cluster. There is one per account, plus those named in routes.
 pub(crate) const MAX_LANES: usize = 100_000;
@@ -109,7 +109,7 @@ impl Queue {
     }
 
     /// Adds to the lane's totals. The changes accumulate during a command and are written once at its end.
-    pub(super) fn count_in_lane(&mut self, lane: LaneId, add: impl FnOnce(&mut LaneTotals)) {
+    pub(crate) fn count_in_lane(&mut self, lane: LaneId, add: impl FnOnce(&mut LaneTotals)) {
         match self.tally.iter_mut().find(|(id, _)| *id == lane) {
             Some((_, totals)) => add(totals),
             None => {
@@ -185,4 +185,26 @@ impl<'de> Deserialize<'de> for Priority {
         let value = u8::deserialize(deserializer)?;
         Self::new(value).ok_or_else(|| serde::de::Error::custom("a priority must be between 0 and 9"))
     }
+}
+
+pub(crate) fn set_lane(
+    state: &mut State,
+    name: &LaneName,
+    weight: Option<u32>,
+    is_paused: Option<bool>,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    if weight.is_some_and(|weight| !(1..=Lane::MAX_WEIGHT).contains(&weight)) {
+        return Err(LaneWeight { limit: u64::from(Lane::MAX_WEIGHT) }.into());
+    }
+    state.queue.check_lane(name)?;
+    state.advance_clock(now_ms);
+    let id = lane_or_new(state, name);
+    let queue = &mut state.queue.index;
+    state.queue.lanes.update(&id, |lane| {
+        lane.weight = weight.unwrap_or(lane.weight);
+        lane.is_paused = is_paused.unwrap_or(lane.is_paused);
+        queue.set_lane(id, lane);
+    });
+    Ok(Outcome::Done)
 }

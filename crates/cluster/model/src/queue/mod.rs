@@ -7,9 +7,8 @@
 //! | `index` | which events are ready, waiting or leased; scheduling; statistics |
 //! | `lane` | lanes |
 //! | `publish`, `deduplication`, `journal` | new events, their idempotency keys, and the journal |
-//! | `work`, `leases`, `timers` | work on events: granting, renewing and ending leases |
-//! | `ends`, `delay`, `interruptions` | completed, failed, lost and interrupted work |
-//! | `operations` | operator actions on events and lanes |
+//! | `work`, `leases`, `timers` | work on events: leases, and the times at which events are due |
+//! | `ends`, `delay`, `interruptions` | the counts of ended events, the delay of a retry, and interrupted steps |
 //! | `mail` | events that send the cluster's own mail |
 //! | `event_data` | moving the data of events to another key |
 //! | `site_lines` | the events that wait for a site |
@@ -28,7 +27,6 @@ mod lane;
 mod leases;
 mod mail;
 mod new_event;
-mod operations;
 mod publish;
 mod rejection;
 mod site_lines;
@@ -45,36 +43,33 @@ use timers::redate_event;
 
 pub use crate::payload::{Payload, PayloadFile, WeakPayload};
 pub use crate::step_report::{StepReport, StepResult};
-pub use command::{EventAction, QueueCommand, ResolveAnswer};
+pub use command::{DecisionRequest, EventAction, QueueCommand, ResolveAnswer};
 pub use deduplication::{RememberedKey, forgets_keys_early, remembers_keys_for_ms};
 pub(crate) use deduplication::{forget_keys, forget_keys_of};
-pub(crate) use ends::{bury_event, finish_event, finish_event_sparing, mark_outcome_unknown, return_leases};
-pub(crate) use event::EventRow;
+pub(crate) use delay::Cause;
+pub(crate) use ends::{LeaseLoss, count_end, finish_plain_events};
 pub use event::{
-    DataKeySource, EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable, FileSubject,
-    KeyedByEvent, Lease, ReencryptedData, Subject,
+    DataKeySource, DeliveryOrigin, EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable,
+    FileSubject, KeyedByEvent, Lease, ReencryptedData, Subject,
 };
+pub(crate) use event::{EventRow, Run};
 pub(crate) use event_data::{convert_events, event_key_violation};
 pub(crate) use index::QueueIndex;
 pub use index::{
-    QueueBounds, QueueStatistics, Room, lane_is_named, lane_oldest_ready_age_ms, may_steal, next_deadline_ms,
-    oldest_ready_age_ms, ready_for,
+    QueueBounds, QueueStatistics, Room, lane_is_named, lane_oldest_ready_age_ms, may_steal, oldest_ready_age_ms,
+    ready_for,
 };
 pub(crate) use journal::drop_journal_entries;
 pub use journal::{EventEnd, Journal, JournalEntry, JournalHeader};
 pub(crate) use lane::lane_or_new;
 pub use lane::{Lane, LaneCounts, LaneTotals, Priority};
-pub(crate) use leases::{
-    MAX_REPORTS, begin_step, came_after, claim, complete, keep_reports, publish_file, record_reports, renew_leases,
-    take_result,
-};
+pub(crate) use leases::{MAX_REPORTS, claim, keep_reports, renew_leases};
 pub(crate) use mail::{MailKind, queue_mail};
 pub use new_event::NewEvent;
-pub(crate) use operations::{change_events, revive_event, set_lane};
 pub(crate) use publish::{EventStart, add_event, announce, announce_file, publish_events};
 pub use rejection::QueueRejection;
 pub use site_lines::SiteWait;
-pub(crate) use timers::{expire_events, run_timers};
+pub(crate) use timers::{expired_events, next_waking_ms, scan_leases, wake_events};
 pub use work::{WorkEnd, WorkItem, WorkResult};
 
 /// The events, their lanes and the journal.

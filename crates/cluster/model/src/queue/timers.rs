@@ -1,8 +1,6 @@
 //! The effects of time on events: expiry, the end of a wait, and the end of a lease.
 
-use super::ends::{LeaseLoss, finish_event, lose_lease};
 use super::event::EventState;
-use super::journal::EventEnd;
 use super::{EventRecord, Queue};
 use crate::correction::Correction;
 use crate::ids::EventId;
@@ -25,12 +23,16 @@ impl Queue {
         }
         self.lease_check_ms = self.lease_check_ms.saturating_add(by_ms);
     }
+
+    pub(crate) fn next_expiry_ms(&self) -> Option<u64> {
+        self.index.expiries.first().map(|(at, _)| *at)
+    }
 }
 
-/// Ends the leases that were not renewed. The scan only runs when a lease may have expired, which is far less often than leases change.
-fn end_old_leases(state: &mut State) {
+/// Finds the leases that were not renewed. The scan only runs when a lease may have expired, which is far less often than leases change.
+pub(crate) fn scan_leases(state: &mut State) -> Vec<EventId> {
     if state.queue.index.leased.is_empty() || state.queue.lease_check_ms > state.header.clock_ms {
-        return;
+        return Vec::new();
     }
     let clock_ms = state.header.clock_ms;
     let mut ended = Vec::new();
@@ -44,9 +46,7 @@ fn end_old_leases(state: &mut State) {
         }
     }
     state.queue.lease_check_ms = next_check_ms;
-    for id in ended {
-        lose_lease(state, id, LeaseLoss::NotRenewed);
-    }
+    ended
 }
 
 /// Whether a waiting event has a start time that an application has chosen, and not the delay of a retry.
@@ -54,17 +54,13 @@ fn has_chosen_start(state: &State, id: EventId) -> bool {
     state.queue.events.get(&id).is_some_and(|event| event.attempt == 0 && event.file().is_none())
 }
 
-pub(crate) fn expire_events(state: &mut State) {
+pub(crate) fn expired_events(state: &State) -> Vec<EventId> {
     let certain_ms = state.certain_clock_ms();
     let due = state.queue.index.expiries.iter().take_while(|(at, _)| *at <= certain_ms);
-    for id in due.take(DUE_MAX).map(|(_, id)| *id).collect::<Vec<_>>() {
-        finish_event(state, id, EventEnd::Expired, Some("expired before a worker took it"));
-    }
+    due.take(DUE_MAX).map(|(_, id)| *id).collect()
 }
 
-/// Ends expired events, wakes waiting ones, and ends the leases that were not renewed.
-pub(crate) fn run_timers(state: &mut State) {
-    expire_events(state);
+pub(crate) fn wake_events(state: &mut State) {
     let clock_ms = state.header.clock_ms;
     let may_be_ahead = state.may_clock_be_ahead();
     let due = state.queue.index.waiting.iter().take_while(|(at, _)| *at <= clock_ms).map(|(_, id)| *id);
@@ -72,11 +68,10 @@ pub(crate) fn run_timers(state: &mut State) {
     for id in due.take(DUE_MAX).collect::<Vec<_>>() {
         state.queue.set_event_state(id, |event| event.state = EventState::Ready { since_ms: clock_ms });
     }
-    end_old_leases(state);
 }
 
 /// The next time at which an event wakes. If the search ends early, the ticks of an idle cluster wake the event.
-pub(super) fn next_waking_ms(state: &State) -> Option<u64> {
+pub(crate) fn next_waking_ms(state: &State) -> Option<u64> {
     let may_be_ahead = state.may_clock_be_ahead();
     let mut waiting = state.queue.index.waiting.iter().take(DUE_MAX);
     waiting.find(|(_, id)| !(may_be_ahead && has_chosen_start(state, *id))).map(|(at, _)| *at)

@@ -211,17 +211,17 @@ pub(super) fn start_late_run(state: &mut State, id: EventId, start: &RunStart) -
         crate::reconciliation::note_plan(state, id, event.next_step, crate::reconciliation::Occasion::Resend);
     }
     match start {
-        RunStart::Ready => queue::revive_event(state, &event, event.next_step, None),
+        RunStart::Ready => runs::revive_event(state, &event, event.next_step, None),
         RunStart::Waiting { not_before_ms } => {
-            queue::revive_event(state, &event, event.next_step, None);
+            runs::revive_event(state, &event, event.next_step, None);
             let not_before_ms = (*not_before_ms).min(LATEST_RETRY_MS);
             state.queue.set_event_state(id, |event| event.state = EventState::Waiting { not_before_ms });
         }
         RunStart::OutcomeUnknown { reason } => {
-            queue::mark_outcome_unknown(state, id, event.next_step, reason);
+            runs::mark_outcome_unknown(state, id, event.next_step, reason);
             reopen_transfer_of(state, id);
         }
-        RunStart::Dead { reason } => queue::bury_event(state, id, reason),
+        RunStart::Dead { reason } => runs::bury_event(state, id, reason),
     }
     Ok(())
 }
@@ -240,6 +240,6 @@ pub(super) fn end_late_run(
         crate::gate::note_unseen_run(state, &event);
     }
     crate::transfers::spare_finished_elsewhere(state, &event, spared);
-    queue::finish_event_sparing(state, id, end, failure, spared);
+    runs::finish_event_sparing(state, id, end, failure, spared);
     Ok(())
 }

@@ -7,7 +7,7 @@ use super::promotion::reason_for_holding;
 use super::report::Way;
 use crate::formats::Feature;
 use crate::ids::{EventId, NodeId, WorkerId};
-use crate::queue::{self, EventRecord, EventState, WorkEnd, WorkResult};
+use crate::queue::{EventRecord, EventState, WorkEnd, WorkResult};
 use crate::routes::{Route, is_unsafe_to_repeat};
 use crate::runs;
 use crate::state::State;
@@ -83,7 +83,7 @@ fn hold_next_steps(state: &mut State, node: NodeId, left_ms: u64) {
     };
     let results: Vec<WorkResult> = state.queue.events().values().filter_map(held).collect();
     for result in &results {
-        queue::take_result(state, node, result);
+        runs::take_result(state, node, result);
     }
 }
 
@@ -105,7 +105,7 @@ pub(super) fn release_leases(state: &mut State, way: Way) {
             continue;
         }
         match state.queue.events().get(&id).and_then(|event| event.doubtful_step()) {
-            Some(step) => queue::mark_outcome_unknown(state, id, step, reason),
+            Some(step) => runs::mark_outcome_unknown(state, id, step, reason),
             None => {
                 let since_ms = state.header.clock_ms;
                 state.queue.set_event_state(id, |event| event.state = EventState::Ready { since_ms });

@@ -124,7 +124,7 @@ impl Reviews {
         self.alerts.get(&()).unwrap_or(&NO_ALERTS)
     }
 
-    pub(super) fn change_alerts(&mut self, change: impl FnOnce(&mut AlertRecords)) {
+    pub(crate) fn change_alerts(&mut self, change: impl FnOnce(&mut AlertRecords)) {
         let mut records = self.alerts().clone();
         change(&mut records);
         self.alerts.insert((), records);

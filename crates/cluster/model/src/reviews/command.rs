@@ -2,13 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::last_use::note_administrator_use;
-use super::reminders::send_reminders;
-use super::sign_ons::note_sign_on;
-use super::unused_logins::{continue_use_records, disable_unused};
 use super::{AdministratorUse, AlertChange, Reminder, StableId};
+use crate::AccountName;
 use crate::names::LoginName;
-use crate::{AccountName, Outcome, Rejection, State};
 
 /// A command that concerns reviews.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,22 +39,4 @@ pub enum ReviewCommand {
     ChangeAlerts {
         change: AlertChange,
     },
-}
-
-impl ReviewCommand {
-    pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
-        match self {
-            Self::SendReminders { reminders, to, subject, body, now_ms } => {
-                send_reminders(state, reminders, [to, subject, body].map(String::as_str), *now_ms)
-            }
-            Self::ContinueUseRecords { now_ms } => continue_use_records(state, *now_ms),
-            Self::NoteAdministratorUse { name, used } => note_administrator_use(state, name, used),
-            Self::DisableUnusedLogin { login } => disable_unused(state, login),
-            Self::NoteSignOn { login, stable_id, now_ms } => note_sign_on(state, login, stable_id.as_ref(), *now_ms),
-            Self::ChangeAlerts { change } => {
-                state.reviews.change_alerts(|records| records.change(change));
-                Ok(Outcome::Done)
-            }
-        }
-    }
 }

@@ -155,7 +155,7 @@ pub(crate) fn note_login(state: &mut State, row: &Activity) {
     }
 }
 
-pub(super) fn note_administrator_use(
+pub(crate) fn note_administrator_use(
     state: &mut State,
     name: &AccountName,
     used: &AdministratorUse,

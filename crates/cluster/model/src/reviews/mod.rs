@@ -25,11 +25,13 @@ pub use crate::names::LoginName;
 pub use alerts::{AlertChange, AlertMail, AlertRecords, OpenAlert, has_alerts};
 pub use command::ReviewCommand;
 pub use last_use::{AdministratorUse, LoginMeans, LoginUse};
-pub(crate) use last_use::{note_login, restart_clock};
+pub(crate) use last_use::{note_administrator_use, note_login, restart_clock};
+pub(crate) use reminders::send_reminders;
 pub use reminders::{REMINDED_AFTERWARDS_MS, REMINDERS_MAX, Reminder, WARNING_DAYS};
+pub(crate) use sign_ons::note_sign_on;
 pub use sign_ons::{StableId, VouchedLogin, needs_sign_on, requires_stable_ids, sign_on_days};
 pub use unused_logins::UnusedRule;
-pub(crate) use unused_logins::can_log_in;
+pub(crate) use unused_logins::{can_log_in, continue_use_records, report_disabled};
 
 const DAY_MS: u64 = 86_400_000;
 

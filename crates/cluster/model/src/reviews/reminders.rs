@@ -39,7 +39,7 @@ impl Reviews {
     }
 }
 
-pub(super) fn send_reminders(
+pub(crate) fn send_reminders(
     state: &mut State,
     reminders: &[Reminder],
     [to, subject, body]: [&str; 3],

@@ -89,7 +89,7 @@ pub fn needs_sign_on(state: &State, login: &LoginName, now_ms: u64) -> bool {
     vouched.period_ms().is_some_and(|[_, end_ms]| end_ms <= now_ms || vouched.is_unconfirmed_return())
 }
 
-pub(super) fn note_sign_on(
+pub(crate) fn note_sign_on(
     state: &mut State,
     login: &LoginName,
     stable_id: Option<&StableId>,

@@ -4,13 +4,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::{DAY_MS, Reviews};
-use crate::author::Origin;
 use crate::names::LoginName;
 use crate::parameter_names::{KEEP_UNUSED, UNUSED_ADMINISTRATOR_DAYS, UNUSED_PARTNER_DAYS};
-use crate::{
-    AccountName, Administrator, AdministratorRole, Command, Feature, Login, Outcome, PutAccount, Rejection,
-    SetAdministratorEnabled, State, approvals, grants,
-};
+use crate::{AccountName, Administrator, AdministratorRole, Login, Outcome, Rejection, State, approvals, grants};
 
 /// How often the primary continues the records.
 const CONTINUED_EVERY_MS: u64 = DAY_MS / 4;
@@ -138,34 +134,7 @@ pub(crate) fn can_log_in(login: Login<'_>, now_ms: u64) -> bool {
     login.is_enabled() && login.expires_ms().is_none_or(|end_ms| now_ms < end_ms)
 }
 
-/// Makes the change as an administrator would. So the audit log describes it, and a configuration file does not undo it.
-pub(super) fn disable_unused(state: &mut State, login: &LoginName) -> Result<Outcome, Rejection> {
-    let rule = UnusedRule::of(state);
-    let now_ms = state.header.clock_ms;
-    let planned = match login {
-        LoginName::Partner(name) => state.login(name).map(|login| {
-            let command = Command::Partners(PutAccount(login.disabling(now_ms)));
-            (rule.disables_partner_ms(login), rule.partner_days, command)
-        }),
-        LoginName::Administrator(name) => state.administrators.get(name).map(|row| {
-            let command = SetAdministratorEnabled { name: name.clone(), is_enabled: false, now_ms };
-            (rule.disables_administrator_ms(row), rule.administrator_days, Command::Administrators(command))
-        }),
-    };
-    let planned = planned.filter(|(due_ms, ..)| due_ms.is_some_and(|due_ms| due_ms <= now_ms));
-    let (_, days, command) = planned.ok_or(Rejection::ConditionFailed)?;
-    let origin = Origin { who: "rule for unused logins".to_owned(), remote: String::new() };
-    let outcome = crate::apply::carried_out(state, (&origin, &format!("no use within {days} d")), &command, now_ms)?;
-    if state.formats().has(Feature::BalancedDays) {
-        if let LoginName::Administrator(name) = login {
-            state.administrators.mark_dormant(name);
-        }
-        report_disabled(state, login, days);
-    }
-    Ok(outcome)
-}
-
-fn report_disabled(state: &mut State, login: &LoginName, days: u64) {
+pub(crate) fn report_disabled(state: &mut State, login: &LoginName, days: u64) {
     match login {
         LoginName::Partner(name) => {
             let body = format!(
@@ -187,7 +156,7 @@ fn report_disabled(state: &mut State, login: &LoginName, days: u64) {
     }
 }
 
-pub(super) fn continue_use_records(state: &mut State, now_ms: u64) -> Result<Outcome, Rejection> {
+pub(crate) fn continue_use_records(state: &mut State, now_ms: u64) -> Result<Outcome, Rejection> {
     state.advance_clock(now_ms);
     let clock_ms = state.header.clock_ms;
     let since_ms = state.reviews.uses_recorded_since_ms(clock_ms).unwrap_or(clock_ms);

@@ -9,9 +9,8 @@
 //! | `changes` | saving and removing the routes of an account |
 //! | `shared_route` | routes for many accounts |
 //! | `version` | saved versions |
-//! | `routing`, `unrouted` | the route of an arriving file, or why it has none |
+//! | `unrouted` | the reasons why a file has no route |
 //! | `schedules` | firing schedules |
-//! | `handing_in` | files that are moved to a place which another route serves |
 //! | `passing_on` | the choice between a partner's own routes and those to the old server |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
@@ -19,12 +18,10 @@ mod action;
 mod changes;
 mod command;
 mod destinations;
-mod handing_in;
 mod name_regex;
 mod passing_on;
 mod rejection;
 mod route;
-mod routing;
 mod schedules;
 mod selector;
 mod shared_route;
@@ -45,16 +42,13 @@ pub(crate) use action::{NamingFields, answer_settings, is_unsafe_to_repeat};
 pub(crate) use changes::check_steps;
 pub use command::RouteCommand;
 pub use destinations::{DESTINATIONS_MAX, Destination};
-pub(crate) use handing_in::note_new_name;
 pub use name_regex::{NameRegex, NameRegexError, NamedValues};
 pub use passing_on::{is_flow_old, rests};
 pub use rejection::RouteRejection;
 pub(crate) use route::guarded_routes;
 pub use route::{Route, RouteInUse, Step, Webhook, routes_in_use};
-pub(crate) use routing::{
-    RoutePlan, Routing, check_plan, hand_over_mark, plan_new_name, plan_route, plan_to_wait, start_route,
-};
 pub use schedules::{Firing, Schedule, ScheduleRun, active_run};
+pub(crate) use selector::is_routed_by_time;
 pub use selector::{RouteInput, Selector, TimeWindow, file_and_answer_routes, file_routes, matching_route};
 pub use shared_route::{
     SHARED_ROUTE_NAMES_MAX, SHARED_ROUTES_MAX, SharedRoute, SharedRouteChange, accounts_of_route, shared_routes_of,

@@ -12,8 +12,8 @@ use super::name_regex::NameRegex;
 use super::passing_on::{is_flow_old, may_pass_on};
 use super::route::{Route, Step};
 use super::shared_route::shared_routes_of;
-use crate::files::Properties;
 use crate::names::{AccountName, FilePath, IntegrationName, KindPattern};
+use crate::properties::Properties;
 use crate::protocol::Protocol;
 use crate::queue::EventKind;
 use crate::state::State;
@@ -197,7 +197,7 @@ pub fn matching_route<'a>(
 }
 
 /// Whether the time of the file's arrival decides about its route.
-pub(super) fn is_routed_by_time(state: &State, account: &AccountName, file: &RouteInput<'_>) -> bool {
+pub(crate) fn is_routed_by_time(state: &State, account: &AccountName, file: &RouteInput<'_>) -> bool {
     let first = first_route(state, account, file, |selector| selector.matches_at_some_time(file));
     first.and_then(|(_, route)| route.selector()).is_some_and(|selector| selector.window.is_some())
 }

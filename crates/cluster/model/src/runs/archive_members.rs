@@ -11,12 +11,12 @@ use super::publishing::{PublishedFile, provenance_of, transfer_of_receiver};
 use super::run::WorkFile;
 use super::work_area_changes::remember_publication;
 use super::work_files::{Naming, check_run_files, choose_name};
-use crate::files::{self, Arrival, FileRecord, WayIn};
+use crate::files::{self, Arrival, FileRecord, Routing, WayIn};
 use crate::ids::TransferId;
 use crate::names::FilePath;
 use crate::outcome::Rejection;
 use crate::queue::{EventRecord, FileSubject};
-use crate::routes::{self, ActionKind, Routing, Step};
+use crate::routes::{ActionKind, Step};
 use crate::state::State;
 use crate::transfers::Transfer;
 use crate::{Feature, NotRouted, partners};
@@ -153,12 +153,12 @@ fn begin_member(
     let mut row = Box::new(transfer_of_member(state, event, &one, &record, &sent_as));
 
     let input = row.route_input();
-    let plan = routes::plan_route(state, account, &input, None, true)?;
+    let plan = files::plan_route(state, account, &input, None, true)?;
     if plan.route().is_none_or(|route| route.version == event.route.version) {
         let reason = "a file of an archive needs another route than the archive: add one, and retry".to_owned();
         return Err(NotRouted { path: sent_as, reason }.into());
     }
-    routes::check_plan(state, &plan)?;
+    files::check_plan(state, &plan)?;
     let provenance = provenance_of(state, event, one.file.transfer, account, &input)?;
     row.arrival.change(|notes| notes.provenance = Some(provenance.into()));
 

@@ -1,11 +1,13 @@
 //! Operator actions on a run that has started deliveries, and on one such delivery. An action on the run also applies to its deliveries.
 
 use super::current_route::current_route;
-use super::delivery_events::{DeliveryOrigin, route_of_delivery};
+use super::delivery_events::route_of_delivery;
+use super::ends::finish_event;
+use super::operations::revive_event;
 use super::run::StepProgress;
 use crate::interned::Shared;
 use crate::outcome::Rejection;
-use crate::queue::{self, EventAction, EventEnd, EventHeader, EventKind, EventRecord, EventState};
+use crate::queue::{DeliveryOrigin, EventAction, EventEnd, EventHeader, EventKind, EventRecord, EventState};
 use crate::routes::Step;
 use crate::state::State;
 use crate::{NoCurrentRoute, WouldDeliverAgain, WrongEventState, gate, partners};
@@ -62,8 +64,8 @@ pub(crate) fn act_on_deliveries(
 }
 
 fn complete(state: &mut State, event: &EventRecord) {
-    queue::revive_event(state, event, event.next_step, None);
-    queue::finish_event(state, event.id, EventEnd::Completed, None);
+    revive_event(state, event, event.next_step, None);
+    finish_event(state, event.id, EventEnd::Completed, None);
 }
 
 /// Whether a discard ends an arrived delivery as completed, because a retry may fail again. A discard must start no further delivery.
@@ -133,9 +135,9 @@ fn give_up(state: &mut State, run: &EventRecord, deliveries: &[EventRecord], end
         state.header.totals.leases_lost += u64::from(matches!(event.state, EventState::Leased(_)));
         super::record_spare_reports(state, event);
         if gate::lacks_only_report(state, event) {
-            queue::finish_event(state, event.id, EventEnd::Completed, None);
+            finish_event(state, event.id, EventEnd::Completed, None);
         } else {
-            queue::finish_event(state, event.id, end, Some(&reason));
+            finish_event(state, event.id, end, Some(&reason));
         }
     }
     if matches!(run.state, EventState::Blocked { .. }) {
@@ -196,5 +198,5 @@ fn retry_as(state: &mut State, event: &EventRecord, header: EventHeader) {
         state.runs.set_progress(event.id, StepProgress { first_number: None, ..progress });
     }
     state.queue.set_event_state(event.id, |row| row.header = Shared::new(header));
-    queue::revive_event(state, event, event.next_step, None);
+    revive_event(state, event, event.next_step, None);
 }

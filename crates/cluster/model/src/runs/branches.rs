@@ -9,11 +9,13 @@ use serde::{Deserialize, Serialize};
 
 use super::Runs;
 use super::changes::{begin_failure_branch, end_failure_branch};
-use super::delivery_events::{DeliveryOrigin, add_delivery, route_of_delivery};
+use super::delivery_events::{add_delivery, route_of_delivery};
+use super::ends::finish_event;
+use super::operations::revive_event;
 use super::run::{RunNotes, StepProgress};
 use crate::ids::EventId;
 use crate::outcome::Rejection;
-use crate::queue::{self, EventEnd, EventHeader, EventKind, EventRecord, EventState};
+use crate::queue::{DeliveryOrigin, EventEnd, EventHeader, EventKind, EventRecord, EventState};
 use crate::routes::{DESTINATIONS_MAX, Destination, Step};
 use crate::state::State;
 use crate::transfers::{self, TransferState};
@@ -178,7 +180,7 @@ pub(crate) fn await_deliveries(state: &mut State, id: EventId) -> bool {
     let Some(event) = state.queue.events().get(&id).filter(is_waiting).cloned() else { return false };
     // The transfers still show the run's last failed attempt.
     if event.failures > 0 {
-        queue::revive_event(state, &event, event.next_step, None);
+        revive_event(state, &event, event.next_step, None);
     }
     let since_ms = state.header.clock_ms;
     state.queue.set_event_state(id, |event| event.state = EventState::Blocked { since_ms, not_before_ms: 0 });
@@ -208,7 +210,7 @@ pub(crate) fn drop_held_fallback(state: &mut State, id: EventId) -> bool {
     let step = state.runs.open_step(&run);
     crate::holds::lift(state, &run, "no delivery is failed any more, so the remaining failure steps were dropped");
     end_failure_branch(state, id);
-    queue::revive_event(state, &run, step, None);
+    revive_event(state, &run, step, None);
     await_failed_deliveries(state, id)
 }
 
@@ -240,7 +242,7 @@ fn report_again(state: &mut State, id: EventId) {
     if let Some(run) =
         state.queue.events().get(&id).filter(has_news).filter(|_| crate::legacy::has_gate(state)).cloned()
     {
-        queue::revive_event(state, &run, run.next_step, None);
+        revive_event(state, &run, run.next_step, None);
         await_deliveries(state, id);
     }
 }
@@ -320,7 +322,7 @@ fn end_without(state: &mut State, id: EventId, branches: &Branches) {
     // A file stays processed if only its repetition was rejected.
     if is_unwanted && notes.is_some_and(|notes| notes.repeats_processed) && crate::legacy::has_gate(state) {
         transfers::spread_success(state, &run);
-        return queue::finish_event(state, id, EventEnd::Cancelled, None);
+        return finish_event(state, id, EventEnd::Cancelled, None);
     }
     let is_refused = run.file().is_some_and(|file| state.gate.is_refused(file.transfer));
     let verb = if is_refused { "rejected or withdrawn" } else { "discarded" };

@@ -8,6 +8,7 @@ use super::Runs;
 use super::deliveries::report_deliveries;
 use super::fetched::{note_downloads, store_fetched};
 use super::lost_reports::keep_spare_report;
+use super::publish_step::came_after;
 use super::publishing::publish_files;
 use super::reservations::reservations;
 use super::results::{hold_result, release_results};
@@ -21,7 +22,7 @@ use crate::ids::{BlobId, EventId};
 use crate::legacy::{self, LegacyRunChange};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
-use crate::queue::{self, EventRecord, EventState, FileSubject};
+use crate::queue::{EventRecord, EventState, FileSubject};
 use crate::reconciliation::{self, Occasion};
 use crate::recovery::LateRun;
 use crate::routes::Step;
@@ -322,7 +323,7 @@ fn place_files(
         one.file.path = path.clone();
         // Files from the same step never replace each other, and a run that was overtaken does not replace a newer file.
         let is_overtaken =
-            || state.file(&one.account, path).is_some_and(|there| queue::came_after(state, event, &one.file, there));
+            || state.file(&one.account, path).is_some_and(|there| came_after(state, event, &one.file, there));
         let is_estimated = || crate::recovery::has_estimated_number(state, event, one.file.transfer, path);
         let may_replace = replaces && !is_estimated() && !is_overtaken() && !taken.contains(path);
         let one = give_name(state, way, Some(event), one, original, may_replace, naming)?;

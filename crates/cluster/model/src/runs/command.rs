@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::changes::change_run;
-use crate::{AccountName, EventId, FilePath, NodeId, Outcome, Rejection, RunChange, SessionId, State, queue};
+use super::publish_step::publish_file;
+use crate::{AccountName, EventId, FilePath, NodeId, Outcome, Rejection, RunChange, SessionId, State};
 
 /// A command that concerns runs of routes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,7 +17,7 @@ pub enum RunCommand {
 impl RunCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
-            Self::PublishFile(command) => queue::publish_file(state, command),
+            Self::PublishFile(command) => publish_file(state, command),
             Self::ChangeRun(command) => change_run(state, command),
         }
     }

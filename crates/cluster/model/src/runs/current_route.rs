@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use super::changes::end_failure_branch;
 use super::conditions::is_condition;
+use super::operations::revive_event;
 use super::run::StepProgress;
 use crate::ids::TransferId;
 use crate::names::AccountName;
 use crate::outcome::Rejection;
-use crate::queue::{self, EventKind, EventRecord};
+use crate::queue::{EventKind, EventRecord};
 use crate::routes::{Route, RouteInput, Step};
 use crate::state::State;
 use crate::{ActionKind, NoCurrentRoute, NoSuchTransfer, WouldDeliverAgain, partners, transfers};
@@ -70,7 +71,7 @@ pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -
         {
             return Err(WouldDeliverAgain { event: event.id, number: step as u64 + 1 }.into());
         }
-        queue::revive_event(state, event, 0, Some(&route));
+        revive_event(state, event, 0, Some(&route));
         return Ok(());
     }
     transfers::note_replaced_steps(state, event, route.steps.get(at..).unwrap_or_default());
@@ -83,7 +84,7 @@ pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -
     crate::recovery::doubt_other_steps(state, event, &route);
     state.queue.set_event_state(event.id, |row| row.set_route(&route));
     crate::reconciliation::note_plan(state, event.id, progress.step, crate::reconciliation::Occasion::NewRoute);
-    queue::revive_event(state, event, progress.step, None);
+    revive_event(state, event, progress.step, None);
     Ok(())
 }
 

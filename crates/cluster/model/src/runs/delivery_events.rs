@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
 use super::run::WorkFile;
 use super::work_files::{check_run_files, set_work_files};
 use crate::WrongEventState;
@@ -11,21 +9,10 @@ use crate::ids::{EventId, NodeId};
 use crate::interned::Shared;
 use crate::names::{AccountName, LaneName};
 use crate::outcome::Rejection;
-use crate::queue::{self, EventHeader, EventKind, EventRecord, EventState, Subject};
+use crate::queue::{self, DeliveryOrigin, EventHeader, EventKind, EventRecord, EventState, Subject};
 use crate::routes::{Destination, Route, Step};
 use crate::state::State;
 use crate::transfers::{self, TransferState};
-
-/// The source and the destination of an event that delivers files.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct DeliveryOrigin {
-    pub destination: Destination,
-    /// The run whose step has started the delivery; `None` for a resend.
-    pub run: Option<EventId>,
-    /// The kind of that run's event.
-    pub(crate) run_kind: String,
-    pub(crate) occurred_ms: u64,
-}
 
 impl EventRecord {
     /// Set if the event delivers files to one destination.

@@ -7,9 +7,10 @@
 use std::borrow::Cow;
 
 use super::Runs;
+use super::attempts::record_reports;
 use super::run::RunChange;
 use crate::ids::{EventId, WorkerId};
-use crate::queue::{self, EventRecord, EventState};
+use crate::queue::{EventRecord, EventState};
 use crate::state::State;
 use crate::step_report::{StepReport, StepResult};
 use crate::{ChangeRun, legacy};
@@ -71,6 +72,6 @@ pub(crate) fn record_spare_reports(state: &mut State, event: &EventRecord) {
     let EventState::Leased(lease) = event.state else { return };
     let reports = state.runs.with_spare_reports(event.id, &[]);
     if !reports.is_empty() {
-        queue::record_reports(state, event, (lease.node, WorkerId(0)), &reports);
+        record_reports(state, event, (lease.node, WorkerId(0)), &reports);
     }
 }

@@ -19,9 +19,16 @@
 //! | `current_route` | retries with the current route |
 //! | `test_runs` | runs in a private copy of the state, for tests of routes |
 //! | `site_wait` | steps that cannot use their site |
+//! | `ends` | the reactions of all subjects to the end of a run |
+//! | `setbacks` | failures, waits, interruptions and unknown outcomes |
+//! | `timeouts` | expired events and lost leases |
+//! | `attempts` | the start of a step, and the result of an attempt |
+//! | `publish_step` | the publication of an event's own file |
+//! | `operations` | operator actions on events |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod archive_members;
+mod attempts;
 mod branch_operations;
 mod branches;
 mod changes;
@@ -30,18 +37,23 @@ mod conditions;
 mod current_route;
 mod deliveries;
 mod delivery_events;
+mod ends;
 mod fetched;
 mod fetched_file;
 mod file_fault;
 mod lost_reports;
+mod operations;
+mod publish_step;
 mod publishing;
 mod rejection;
 mod reservations;
 mod results;
 mod run;
+mod setbacks;
 mod site_wait;
 pub(crate) mod snapshot;
 mod test_runs;
+mod timeouts;
 mod values;
 mod work_area;
 mod work_area_changes;
@@ -53,8 +65,10 @@ use crate::indexed_table::IndexedTable;
 use crate::names::AccountName;
 use crate::table::Table;
 
+pub use crate::queue::DeliveryOrigin;
 pub use crate::routes::NamedValues;
 pub(crate) use archive_members::ArchiveLinks;
+pub(crate) use attempts::{begin_step, complete, take_result};
 pub(crate) use branch_operations::act_on_deliveries;
 pub use branches::{BranchProgress, is_side_delivery};
 pub(crate) use branches::{
@@ -67,11 +81,12 @@ pub use current_route::is_current_route_of;
 pub(crate) use current_route::retry_with_current_route;
 pub use deliveries::{DELIVERIES_MAX, Deliveries, DeliveryState, SendFollowUp};
 pub(crate) use deliveries::{report_deliveries, resolve_deliveries};
-pub use delivery_events::DeliveryOrigin;
 pub(crate) use delivery_events::start_resend;
+pub(crate) use ends::{end_transfer, finish_event, finish_event_sparing};
 pub use fetched_file::FetchedFile;
 pub use file_fault::{FileFault, fails_after_delivery, file_fault};
 pub(crate) use lost_reports::record_spare_reports;
+pub(crate) use operations::{change_events, revive_event};
 pub(crate) use publishing::is_collected;
 pub use publishing::{PublishedFile, waiting_since_ms};
 pub use rejection::RunRejection;
@@ -82,8 +97,13 @@ pub(crate) use reservations::{
 pub(crate) use results::drop_results;
 pub use run::{DOWNLOADS_MAX, Inputs, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, StepProgress, WorkFile};
 pub(crate) use run::{RouteRun, RunNotes};
+pub(crate) use setbacks::{
+    HARMLESS_REPETITIONS_MIN, REPETITIONS_MIN, bury_event, fail_event, give_up, let_event_wait, mark_outcome_unknown,
+    report_outcome_unknown, return_event,
+};
 pub use site_wait::SiteChange;
 pub use test_runs::TestSubject;
+pub(crate) use timeouts::{expire_events, return_leases, run_timers};
 pub use values::RunValues;
 pub(crate) use work_area::RunPlacements;
 pub use work_area::{

@@ -5,16 +5,17 @@
 use serde::{Deserialize, Serialize};
 
 use super::deliveries::{DELIVERIES_MAX, DeliveryState, report_deliveries};
+use super::publish_step::came_after;
 use super::run::WorkFile;
 use super::work_area_changes::remember_publication;
 use super::work_files::{Naming, check_run_paths, choose_name, record_of};
-use crate::files::{self, Arrival, FileRecord, Provenance, WayIn};
+use crate::files::{self, Arrival, FileRecord, Provenance, Routing, WayIn};
 use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath, GroupName};
 use crate::outcome::Rejection;
 use crate::protocol::Protocol;
-use crate::queue::{self, EventRecord, EventState, FileSubject};
-use crate::routes::{self, ActionKind, RouteInput, Routing, Step};
+use crate::queue::{EventRecord, EventState, FileSubject};
+use crate::routes::{self, ActionKind, RouteInput, Step};
 use crate::sparse::Sparse;
 use crate::state::State;
 use crate::transfers::{self, Transfer, TransferState};
@@ -126,8 +127,8 @@ fn publish_one(
     let mut routing = Routing::None;
     if starts_route {
         let input = RouteInput::published(path, record.length, record.arrived_ms);
-        let plan = routes::plan_route(state, account, &input, None, true)?;
-        routes::check_plan(state, &plan)?;
+        let plan = files::plan_route(state, account, &input, None, true)?;
+        files::check_plan(state, &plan)?;
         let provenance = provenance_of(state, event, source.file.transfer, account, &input)?;
         state.header.last_transfer += 1;
         record.transfer = TransferId(state.header.last_transfer);
@@ -158,7 +159,7 @@ pub(crate) fn is_collected(state: &State, account: &AccountName, file: &FileReco
 /// Whether the sender got the file at the target after this one. A run that was overtaken does not replace it.
 fn is_newer(state: &State, event: &EventRecord, file: &FileSubject, there: &FileRecord) -> bool {
     let transfer = state.transfer(there.transfer).and_then(Transfer::published_from).unwrap_or(there.transfer);
-    queue::came_after(state, event, file, &FileRecord { transfer, ..there.clone() })
+    came_after(state, event, file, &FileRecord { transfer, ..there.clone() })
 }
 
 /// Adds this run to those that have passed the file on, and refuses to start one of their routes again.

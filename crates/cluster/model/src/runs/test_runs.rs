@@ -5,12 +5,12 @@ use std::sync::Arc;
 use super::changes::begin_failure_branch;
 use super::results::drop_results;
 use crate::contents::BlobRecord;
-use crate::files::{self, Arrival, FileRecord, WayIn};
+use crate::files::{self, Arrival, FileRecord, Routing, WayIn};
 use crate::ids::{EventId, NodeId, SessionId, TransferId};
 use crate::names::{AccountName, KindPattern, LaneName};
 use crate::outcome::Rejection;
 use crate::queue::{self, EventKind, EventState, FileSubject, Lease, Subject, WorkItem};
-use crate::routes::{Route, Routing};
+use crate::routes::Route;
 use crate::state::State;
 
 /// The file or schedule that starts a test run.

@@ -4,13 +4,12 @@ use std::collections::BTreeSet;
 
 use super::results::drop_results;
 use super::run::WorkFile;
-use crate::files::{self, Arrival, Extent, FileRecord, Numbering, WayIn};
+use crate::files::{self, Arrival, Extent, FileRecord, Numbering, Routing, WayIn};
 use crate::ids::EventId;
 use crate::limits::Limits;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
 use crate::queue::{EventRecord, FileSubject};
-use crate::routes::Routing;
 use crate::state::State;
 use crate::{RunPathsTooLong, TooManyFiles, as2, contents, legacy};
 

@@ -7,9 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use super::SnapshotError;
 use super::rows::{Reader, Writer};
-use crate::files::{Entry, FileRecord, FileTree, Folder, FolderRecord, Properties, Walk};
+use crate::files::{Entry, FileRecord, FileTree, Folder, FolderRecord, Walk};
 use crate::legacy;
 use crate::names::{AccountName, FilePath};
+use crate::properties::Properties;
 
 /// How many distinct property sets the reader interns. Copies of a folder share their properties, and must still do so after a restart.
 const KNOWN_PROPERTIES_MAX: usize = 100_000;

@@ -12,11 +12,10 @@ use crate::audit::AuditRecord;
 use crate::history::{self, Stream};
 use crate::ids::TransferId;
 use crate::names::{FilePath, IntegrationName};
-use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 use crate::step_report::StepReport;
 use crate::transfers::{Transfer, TransferState};
-use crate::{NoSuchIntegration, legacy, parameter_names};
+use crate::{legacy, parameter_names};
 
 /// The feed is only trimmed after this many new entries, so that most uploads avoid the cost of looking up parameters and readers.
 const TRIM_EVERY: u64 = 64;
@@ -132,14 +131,6 @@ impl Tracking {
     }
 }
 
-pub(crate) fn feed_read(state: &mut State, reader: &IntegrationName, position: u64) -> Result<Outcome, Rejection> {
-    let position = position.min(state.tracking.feed_position());
-    let moved = state.tracking.feed_readers.update(reader, |read| *read = position.max(*read));
-    moved.ok_or_else(|| NoSuchIntegration { name: reader.clone() })?;
-    trim_feed(state);
-    Ok(Outcome::Done)
-}
-
 pub(crate) fn trim_feed(state: &mut State) {
     let Some(first) = state.tracking.feed.first().map(|(position, _)| *position) else { return };
     let last = state.tracking.feed_position();
@@ -183,4 +174,12 @@ pub(crate) fn add_to_feed(state: &mut State, fact: FeedFact) {
     if position.is_multiple_of(TRIM_EVERY) {
         trim_feed(state);
     }
+}
+
+/// `None` if the feed has no such reader.
+pub(crate) fn feed_read(state: &mut State, reader: &IntegrationName, position: u64) -> Option<()> {
+    let position = position.min(state.tracking.feed_position());
+    state.tracking.feed_readers.update(reader, |read| *read = position.max(*read))?;
+    trim_feed(state);
+    Some(())
 }

@@ -1,6 +1,5 @@
 //! Work that is proportional to a folder, a run or a table is spread over several commands, and survives a restart in between.
 
-use flotilla_model::queue;
 use flotilla_model::*;
 
 use crate::automation::{action, apply, arrives, change, cluster, fire, hold, operate, refused};
@@ -16,7 +15,7 @@ pub(crate) const SMALL: fn() -> Limits =
 pub(crate) fn work_off(state: &mut State) -> usize {
     let mut ticks = 0;
     while state.has_backlog() {
-        assert_eq!(queue::next_deadline_ms(state).map(|at_ms| at_ms <= state.clock_ms()), Some(true));
+        assert_eq!(state.next_deadline_ms().map(|at_ms| at_ms <= state.clock_ms()), Some(true));
         let mut restarted = reloaded(state);
         restarted.set_limits(SMALL());
         passes(state, 0);

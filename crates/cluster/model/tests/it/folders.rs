@@ -1,7 +1,6 @@
 //! Folders, final names, times and locks.
 
 use crate::common::*;
-use flotilla_model::queue;
 use flotilla_model::*;
 
 /// The command that switches the cluster to the newest formats.
@@ -130,7 +129,7 @@ fn large_folders_are_copied_and_removed_before_references_are_recounted() {
     apply(&mut state, remove("d", true)).unwrap();
     // The blob's only other name is in a copy that has not been counted yet.
     apply(&mut state, Command::Files(RemoveFile { account: name("b"), path: path("e/7"), expected: None })).unwrap();
-    assert!(queue::next_deadline_ms(&state).is_some_and(|due_ms| due_ms <= state.clock_ms()));
+    assert!(state.next_deadline_ms().is_some_and(|due_ms| due_ms <= state.clock_ms()));
     apply(&mut state, Command::Tick { now_ms: CREATED_MS }).unwrap();
     assert_eq!((state.contents.len(), state.files.usage(&name("b")).files), (999, 999));
     assert!(state.contents.values().all(|row| row.references == 1));

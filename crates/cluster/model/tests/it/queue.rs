@@ -1,7 +1,6 @@
 //! Individual cases for leases and fencing, retries, dead letters and unknown outcomes.
 
 use crate::common::{CREATED_MS, claimed, name, path, stored, three_nodes};
-use flotilla_model::queue;
 use flotilla_model::*;
 
 fn claim(state: &mut State, node: u64, session: u64) -> Result<Vec<(EventId, u32)>, Rejection> {
@@ -105,7 +104,7 @@ fn a_failing_step_is_retried_after_a_delay_and_finally_dead_lettered() {
         assert_eq!(claim(&mut state, 1, 1).unwrap(), vec![(EventId(1), attempt)]);
         complete(&mut state, 1, attempt, failed());
         assert_eq!(claim(&mut state, 1, 1).unwrap(), vec![], "before its time");
-        let deadline_ms = queue::next_deadline_ms(&state).unwrap();
+        let deadline_ms = state.next_deadline_ms().unwrap();
         state.apply(&Command::Tick { now_ms: deadline_ms }).unwrap();
     }
     assert_eq!(claim(&mut state, 1, 1).unwrap(), vec![(EventId(1), 6)]);

@@ -1,7 +1,6 @@
 //! Earliest start times, expiry times and retry delays.
 
 use crate::common::*;
-use flotilla_model::queue;
 use flotilla_model::*;
 
 #[test]
@@ -9,7 +8,7 @@ fn an_event_is_not_handed_out_before_its_start_time() {
     let mut state = three_nodes();
     let later = NewEvent { not_before_ms: Some(CREATED_MS + 5_000), ..new_event("order.a") };
     let id = published(&mut state, "a", 1, vec![later])[0];
-    assert_eq!(queue::next_deadline_ms(&state), Some(CREATED_MS + 5_000));
+    assert_eq!(state.next_deadline_ms(), Some(CREATED_MS + 5_000));
     passes(&mut state, 4_999);
     assert_eq!(claimed(&mut state, 1, 1), []);
     passes(&mut state, 1);
@@ -230,7 +229,7 @@ fn an_event_neither_starts_nor_expires_by_a_time_that_may_be_ahead() {
     for (id, expected) in ids.iter().zip(["ready", "waiting", "ready", "waiting"]) {
         assert_eq!(state_name(&state, *id), expected);
     }
-    assert_eq!(queue::next_deadline_ms(&state), None);
+    assert_eq!(state.next_deadline_ms(), None);
     state.apply(&Command::SetClockDoubt { doubt: None, now_ms: CREATED_MS + 3_600_000 }).unwrap();
     assert_eq!([ids[0], ids[2]].map(|id| end_of(&state, id)), [Some(EventEnd::Expired); 2]);
     passes(&mut state, 1);

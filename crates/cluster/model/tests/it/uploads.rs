@@ -2,7 +2,6 @@
 
 use crate::common::*;
 use crate::folders::begin;
-use flotilla_model::queue;
 use flotilla_model::*;
 
 fn blobs(state: &State) -> Vec<u128> {
@@ -134,7 +133,7 @@ fn an_abandoned_upload_expires() {
         ],
     );
     assert_eq!((offset(&state, 1), offset(&state, 2)), (None, Some(10)), "each part puts the end off");
-    assert_eq!(queue::next_deadline_ms(&state), Some(CREATED_MS + 600_000), "its end is waited for");
+    assert_eq!(state.next_deadline_ms(), Some(CREATED_MS + 600_000), "its end is waited for");
     apply_all(&mut state, &[Command::Tick { now_ms: CREATED_MS + 600_000 }]);
     assert_eq!((offset(&state, 2), state.contents.len()), (None, 0));
 }

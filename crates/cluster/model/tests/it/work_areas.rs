@@ -1,7 +1,7 @@
 //! Runs with a work area: what partners see, what stays afterwards, and when it expires.
 
+use flotilla_model::runs;
 use flotilla_model::*;
-use flotilla_model::{queue, runs};
 
 use crate::automation::{
     action, apply, arrives, change, change_of, cluster, failed, fire, names, operate, refused, result,
@@ -153,7 +153,7 @@ fn only_the_kept_version_expires_and_its_deletion_is_recorded() {
     makes(&mut state, event, &[("one", 2), ("two", 3)]);
     change(&mut state, event, conclude(OriginalFate::Kept, Some(&["one", "two"]), Some(DAY_MS)));
     ended(&mut state, event, WorkEnd::Done);
-    assert!(queue::next_deadline_ms(&state).is_some_and(|at_ms| at_ms <= state.clock_ms() + DAY_MS));
+    assert!(state.next_deadline_ms().is_some_and(|at_ms| at_ms <= state.clock_ms() + DAY_MS));
     apply(&mut state, [stored("a", "two", 4, 1)]);
     passes(&mut state, DAY_MS - 1);
     assert_eq!(names(&state, "a"), ["one", "two", "x"]);

@@ -44,7 +44,8 @@ mod writer;
 use actix_web::web;
 use flotilla_api::{ConfigurationExport, ConfigurationReport, ConfigurationRequest, ExportQuery};
 use flotilla_credentials::random_bytes;
-use flotilla_model::{audit, configuration};
+use flotilla_model::configuration;
+use flotilla_model::configuration::check_audit_room;
 
 use crate::Admin;
 use crate::error::ApiError;
@@ -95,7 +96,7 @@ async fn apply(
     let planning = web::block(move || {
         let (commands, report, after) = plan::plan(&handle, &state, &author, &request)?;
         super::settings_check::check_new_accounts_in(&state, &commands)?;
-        audit::check_holds(&state, &commands)?;
+        check_audit_room(&state, &commands)?;
         if !dry_run {
             manual::refuse_emergencies(&report.manual_changes)?;
         }

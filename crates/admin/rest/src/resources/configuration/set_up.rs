@@ -9,6 +9,7 @@ use std::sync::Arc;
 use actix_web::web;
 use flotilla_api::{ConfigurationReport, ConfigurationRequest, PartnerSetUp, SecretPart, SetUpQuery, SetUpRequest};
 use flotilla_credentials::random_bytes;
+use flotilla_model::configuration::check_audit_room;
 use flotilla_model::{
     AccountName, ChangeSharedRoutes, Command, EventKind, ExpectationOwner, GroupName, Integration, IntegrationName,
     KindPattern, SharedRouteChange, State, configuration,
@@ -184,7 +185,7 @@ pub(in crate::resources) fn batch_of(
     }
     scope.require_commands(state, commands)?;
     settings_check::check_new_accounts_in(state, commands)?;
-    flotilla_model::audit::check_holds(state, commands)?;
+    check_audit_room(state, commands)?;
     Ok(Some(configuration::batch_of(state, commands, u128::from_le_bytes(random_bytes()?), now_ms())?))
 }
 

@@ -8,8 +8,10 @@ mod guarded_ports;
 mod guarded_secrets;
 mod rules;
 
-use flotilla_model::approvals::{EffectKind, StaffEffect, effects_of, kinds_of_change, shares_in_words};
-use flotilla_model::migration::{ImportList, OpenImport};
+use flotilla_model::approvals::{
+    EffectKind, StaffEffect, effects_of, kinds_of_change, requires_import_list, shares_in_words,
+};
+use flotilla_model::migration::OpenImport;
 use flotilla_model::{AccountName, Command, NoOpenImport, RecordOperation, Rejection, State};
 
 use super::{Admin, Caller, PartnerData, now_ms};
@@ -122,7 +124,7 @@ impl Caller {
     pub(crate) fn open_import(&self, state: &State, account: &AccountName) -> Result<OpenImport, ApiError> {
         let open = state.migration.import_of(account).and_then(|row| row.open_at(now_ms()));
         // An import from before four eyes has no approval.
-        let open = open.filter(|open| open.list.is_some() || !ImportList::is_required(state));
+        let open = open.filter(|open| open.list.is_some() || !requires_import_list(state));
         let own = open.filter(|open| open.by == self.name).cloned();
         own.ok_or_else(|| Rejection::from(NoOpenImport { account: account.clone() }).into())
     }

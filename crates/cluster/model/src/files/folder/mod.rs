@@ -13,8 +13,9 @@ use std::sync::{Arc, LazyLock};
 
 use serde::{Deserialize, Serialize};
 
-use super::file::{FileRecord, Properties, Usage, property_bytes};
+use super::file::{FileRecord, Usage};
 use crate::ordered_map::{Iter, OrderedMap};
+use crate::properties::{Properties, property_bytes};
 use crate::table::row_digest;
 
 pub(crate) use extent::Extent;

@@ -23,7 +23,7 @@ use crate::ids::{BlobId, EventId, NodeId, SessionId, Sha256, TransferId};
 use crate::interned::Shared;
 use crate::names::{EventKey, FilePath, KindName, KindPattern};
 use crate::payload::Payload;
-use crate::routes::Route;
+use crate::routes::{Destination, Route};
 use crate::step_report::StepReport;
 
 pub use encryption::DataKeySource;
@@ -247,4 +247,15 @@ impl EventRecord {
     pub(crate) fn counted_bytes(&self) -> u64 {
         self.data().map_or(0, Payload::clear_length)
     }
+}
+
+/// The source and the destination of an event that delivers files.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct DeliveryOrigin {
+    pub destination: Destination,
+    /// The run whose step has started the delivery; `None` for a resend.
+    pub run: Option<EventId>,
+    /// The kind of that run's event.
+    pub(crate) run_kind: String,
+    pub(crate) occurred_ms: u64,
 }

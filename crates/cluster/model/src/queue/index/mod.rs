@@ -375,24 +375,9 @@ impl Queue {
     }
 
     /// Removes an event and updates the indexes.
-    pub(super) fn take_event(&mut self, id: EventId) -> Option<EventRecord> {
+    pub(crate) fn take_event(&mut self, id: EventId) -> Option<EventRecord> {
         let event = self.events.remove(&id)?;
         self.index.remove(&event);
         Some(event)
     }
-}
-
-/// The next time at which a `Tick` would change something.
-pub fn next_deadline_ms(state: &State) -> Option<u64> {
-    let waiting = super::timers::next_waking_ms(state);
-    let expiry = state.queue.index.expiries.first().map(|(at, _)| *at);
-    let lease = (!state.queue.index.leased.is_empty()).then_some(state.queue.lease_check_ms);
-    let upload = state.uploads.expiries().first().map(|(at, ..)| *at);
-    let backlog = state.has_backlog().then_some(state.clock_ms());
-    if state.keeps_expired_data() {
-        return backlog;
-    }
-    let kept = state.files.expiries().first().map(|((at, ..), _)| *at);
-    let [expiry, upload, kept] = [expiry, upload, kept].map(|at_ms| at_ms.filter(|_| !state.may_clock_be_ahead()));
-    [waiting, expiry, lease, upload, kept, backlog].into_iter().flatten().min()
 }

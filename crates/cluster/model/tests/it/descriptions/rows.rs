@@ -1,7 +1,8 @@
 //! The rows of particular changes.
 
+use flotilla_model::configuration::check_audit_room;
 use flotilla_model::*;
-use flotilla_model::{approvals, audit, configuration};
+use flotilla_model::{approvals, configuration};
 
 use super::{cluster, put_integration, put_route, row_of, share};
 use crate::account_settings::{group, with};
@@ -187,7 +188,7 @@ fn a_batch_or_an_import_whose_rows_would_not_fit_is_refused() {
     let (parts, import) = NewAccount::commands(&names().map(new_account).collect::<Vec<_>>(), 2, CREATED_MS).unwrap();
     apply(&mut state, parts);
     let commands: Vec<_> = names().map(|called| account(&called)).collect();
-    assert!(audit::check_holds(&state, &commands[..10]).is_err() && audit::check_holds(&state, &commands[..9]).is_ok());
+    assert!(check_audit_room(&state, &commands[..10]).is_err() && check_audit_room(&state, &commands[..9]).is_ok());
     let batch = staged(&mut state, &commands);
     for command in [&batch, &import] {
         let rejection = state.apply(&attributed("password", command)).unwrap_err();

@@ -1,22 +1,19 @@
-//! Operator actions on events and lanes.
+//! Operator actions on events and their runs.
 
 use std::sync::Arc;
 
-use super::ends::finish_event;
-use super::event::{EventRecord, EventState};
-use super::journal::EventEnd;
-use super::lane::{Lane, lane_or_new};
+use super::{act_on_deliveries, finish_event, record_spare_reports, resolve_deliveries, retry_with_current_route};
 use crate::author::Author;
-use crate::holds;
 use crate::ids::EventId;
-use crate::names::LaneName;
 use crate::outcome::{Outcome, Rejection};
-use crate::routes::{self, Route, Step};
+use crate::queue::{EventEnd, EventRecord, EventState};
+use crate::routes::{Route, Step};
 use crate::state::State;
 use crate::tracking::TransferChange;
-use crate::transfers::{self, OwnRunChange, TransferState};
+use crate::transfers::{OwnRunChange, TransferState};
 use crate::{
-    EventAction, LaneWeight, NoSuchEvent, ResolveAnswer, TooManyEvents, WrongEventState, files, gate, legacy, runs,
+    EventAction, NoSuchEvent, ResolveAnswer, TooManyEvents, WrongEventState, files, gate, holds, legacy, routes,
+    transfers,
 };
 
 /// The maximum number of events that one command changes.
@@ -45,14 +42,14 @@ pub(crate) fn change_events(
     let mut changed = 0;
     let mut refused = Vec::new();
     let mut ended_files = 0;
-    let is_delivery = |id: &EventId| state.queue.events.get(id).is_some_and(|event| event.delivery().is_some());
+    let is_delivery = |id: &EventId| state.queue.events().get(id).is_some_and(|event| event.delivery().is_some());
     let deliveries: Vec<bool> = events.iter().map(is_delivery).collect();
     let is_release = matches!(action, EventAction::Release(_)) && legacy::has_gate(state);
     let held: Vec<bool> = events.iter().map(|id| is_release && state.runs.hold(*id).is_some()).collect();
     for (position, id) in events.iter().enumerate() {
         // The delivery has ended or was released with an event that came earlier in the list.
         let is_released = held[position] && state.runs.hold(*id).is_none();
-        if deliveries[position] && (is_released || !state.queue.events.contains(id)) {
+        if deliveries[position] && (is_released || !state.queue.events().contains(id)) {
             changed += 1;
             continue;
         }
@@ -62,7 +59,7 @@ pub(crate) fn change_events(
             refused.push((*id, Rejection::BacklogFull));
             continue;
         }
-        if let Some(Err(rejection)) = state.queue.events.get(id).map(|event| action.check_attempt(position, event)) {
+        if let Some(Err(rejection)) = state.queue.events().get(id).map(|event| action.check_attempt(position, event)) {
             refused.push((*id, rejection));
             continue;
         }
@@ -85,7 +82,7 @@ pub(crate) fn change_events(
 
 /// One answer for several events is no consent to a repetition, so the gate holds their guarded files.
 fn doubt_guarded_files(state: &mut State, id: EventId) {
-    let event = state.queue.events.get(&id).filter(|event| matches!(event.state, EventState::OutcomeUnknown { .. }));
+    let event = state.queue.events().get(&id).filter(|event| matches!(event.state, EventState::OutcomeUnknown { .. }));
     if let Some(event) = event.filter(|event| gate::has_guarded_file(state, event)).cloned() {
         gate::doubt_flights(state, &event);
     }
@@ -100,7 +97,7 @@ fn change_event(
     by: Option<Author<'_>>,
 ) -> Result<(), Rejection> {
     use EventState as S;
-    let event = state.queue.events.get(&id).cloned().ok_or(NoSuchEvent { event: id })?;
+    let event = state.queue.events().get(&id).cloned().ok_or(NoSuchEvent { event: id })?;
     match action {
         EventAction::Release(request) => return holds::release(state, &event, request, position, by),
         EventAction::Reject(_) => {}
@@ -113,11 +110,11 @@ fn change_event(
         }
         _ => {}
     }
-    if runs::act_on_deliveries(state, &event, action)? {
+    if act_on_deliveries(state, &event, action)? {
         return Ok(());
     }
     // Giving up its deliveries changes the state of a blocked run.
-    let event = state.queue.events.get(&id).cloned().ok_or(NoSuchEvent { event: id })?;
+    let event = state.queue.events().get(&id).cloned().ok_or(NoSuchEvent { event: id })?;
     // Only another attempt, or an operator who has been shown the unknown outcome, may end the event.
     let is_told = matches!(event.state, S::OutcomeUnknown { .. });
     if state.runs.is_delivery_in_doubt(&event) && !is_told && *action != (EventAction::Retry { steps: None }) {
@@ -128,7 +125,7 @@ fn change_event(
             revive_event(state, &event, if route.is_some() { 0 } else { event.next_step }, route);
         }
         (EventAction::RetryWithCurrentRoute, S::Dead { .. } | S::Waiting { .. }) => {
-            runs::retry_with_current_route(state, &event)?;
+            retry_with_current_route(state, &event)?;
         }
         (EventAction::Discard, S::Dead { reason, .. } | S::OutcomeUnknown { reason, .. }) => {
             finish_event(state, id, EventEnd::Discarded, Some(&format!("discarded: {reason}")));
@@ -143,14 +140,14 @@ fn change_event(
         // effect.
         (EventAction::Cancel, S::Leased(_)) if event.doubtful_step().is_none() => {
             state.header.totals.leases_lost += 1;
-            runs::record_spare_reports(state, &event);
+            record_spare_reports(state, &event);
             finish_event(state, id, EventEnd::Cancelled, Some("cancelled"));
         }
         (
             EventAction::Resolve(answer) | EventAction::ResolveAttempts { answer, .. },
             S::OutcomeUnknown { step, .. },
         ) => {
-            let next_step = runs::resolve_deliveries(state, &event, *step, *answer == ResolveAnswer::Happened);
+            let next_step = resolve_deliveries(state, &event, *step, *answer == ResolveAnswer::Happened);
             revive_event(state, &event, next_step, None);
         }
         (EventAction::Reject(request), _) => holds::reject(state, &event, request, position, by)?,
@@ -205,26 +202,4 @@ pub(crate) fn revive_event(state: &mut State, event: &EventRecord, next_step: u3
 
 fn only_for_these(steps: &[Step]) -> Arc<Route> {
     Arc::new(Route { steps: steps.to_vec(), ..Route::default() })
-}
-
-pub(crate) fn set_lane(
-    state: &mut State,
-    name: &LaneName,
-    weight: Option<u32>,
-    is_paused: Option<bool>,
-    now_ms: u64,
-) -> Result<Outcome, Rejection> {
-    if weight.is_some_and(|weight| !(1..=Lane::MAX_WEIGHT).contains(&weight)) {
-        return Err(LaneWeight { limit: u64::from(Lane::MAX_WEIGHT) }.into());
-    }
-    state.queue.check_lane(name)?;
-    state.advance_clock(now_ms);
-    let id = lane_or_new(state, name);
-    let queue = &mut state.queue.index;
-    state.queue.lanes.update(&id, |lane| {
-        lane.weight = weight.unwrap_or(lane.weight);
-        lane.is_paused = is_paused.unwrap_or(lane.is_paused);
-        queue.set_lane(id, lane);
-    });
-    Ok(Outcome::Done)
 }

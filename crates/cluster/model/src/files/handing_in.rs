@@ -2,16 +2,13 @@
 
 use std::sync::Arc;
 
-use super::route::Route;
-use super::routing::Routing;
-use super::selector::{RouteInput, matching_route};
-use super::unrouted::{passing_steps, wait_for_run};
-use crate::files::{FileRecord, WayIn};
+use super::{FileRecord, Routing, WayIn};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
+use crate::routes::{Route, RouteInput, matching_route, passing_steps, wait_for_run};
 use crate::state::State;
-use crate::transfers::{self, DeliveryStatus, Transfer};
-use crate::{NotRouted, gate};
+use crate::transfers::{DeliveryStatus, Transfer};
+use crate::{NotRouted, gate, transfers};
 
 fn guards_or_delivers(route: &Route) -> bool {
     route.has_guard() || passing_steps(&route.steps).next().is_some()
@@ -48,7 +45,7 @@ fn other_route<'a>(
 }
 
 /// Whether a partner moves a file that was only checked so far to a place from which files are guarded or delivered.
-pub(super) fn is_handed_in(
+pub(crate) fn is_handed_in(
     state: &State,
     account: &AccountName,
     row: &Transfer,
@@ -124,7 +121,7 @@ fn missed_route<'a>(
 }
 
 /// Refuses a new name that starts no route, if the file would look handed in although nothing delivers or lists it.
-pub(super) fn check_not_stranded(
+pub(crate) fn check_not_stranded(
     state: &State,
     way: WayIn,
     account: &AccountName,

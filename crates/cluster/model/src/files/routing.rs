@@ -3,20 +3,18 @@
 use std::sync::Arc;
 
 use super::handing_in::{check_not_stranded, is_handed_in};
-use super::route::Route;
-use super::selector::{RouteInput, is_routed_by_time, matching_route};
-use super::unrouted::{wait_for_run, why_unrouted};
-use crate::files::{Arrival, FileRecord, WayIn};
+use super::{Arrival, FileRecord, WayIn};
 use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath, IntegrationName, LaneName};
 use crate::outcome::Rejection;
 use crate::parameters::TemporaryNames;
 use crate::partners::UnroutedFiles;
-use crate::queue::{self, EventEnd, EventState};
+use crate::queue::{EventEnd, EventState};
+use crate::routes::{Route, RouteInput, is_routed_by_time, matching_route, wait_for_run, why_unrouted};
 use crate::state::State;
-use crate::tracking::{self, TransferChange};
-use crate::transfers::{self, MarkChange, NameBound, Transfer, TransferState, Undelivered, UndeliveredKind};
-use crate::{FileHeld, NotRouted, RouteAwaitsClock, legacy};
+use crate::tracking::TransferChange;
+use crate::transfers::{MarkChange, NameBound, Transfer, TransferState, Undelivered, UndeliveredKind};
+use crate::{FileHeld, NotRouted, RouteAwaitsClock, legacy, queue, tracking, transfers};
 
 /// The route that a file takes. A file without one can still have an event, which only scans it.
 pub(crate) struct RoutePlan {
@@ -247,7 +245,7 @@ fn name_finally(state: &mut State, arrival: &Arrival<'_>, from: &FilePath, plan:
         let is_leased = matches!(scan.state, EventState::Leased(_));
         let scan = scan.id;
         state.header.totals.leases_lost += u64::from(is_leased);
-        queue::finish_event(state, scan, EventEnd::Cancelled, None);
+        crate::runs::finish_event(state, scan, EventEnd::Cancelled, None);
     }
     transfers::note_name(state, id, arrival.account, from, NameBound::OF_PARTNERS);
     tracking::track(state, id, TransferChange::Renamed);
