@@ -378,7 +378,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The reserve of {{ $labels.job }}, node {{ $labels.node }}, is behind"
-          description: If the main site is lost now, the changes that the reserve lacks are lost with it.
+          description: If the main cluster is lost now, the changes that the reserve lacks are lost with it.
           runbook_url: '{{ range printf "job:flotilla_manual:info{job=%q}" $labels.job | query }}{{ .Labels.url }}{{ end }}/runbooks/reserve-behind.html'
 
       # 15 min: as long as the command waits. FlotillaNodeNotReady has already reported that partners are refused.
@@ -396,8 +396,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "A second site runs beside {{ $labels.job }}"
-          description: Both sites may accept and deliver files. Stop one of them.
+          summary: "A second cluster runs beside {{ $labels.job }}"
+          description: Both clusters may accept and deliver files. Stop one of them.
           runbook_url: '{{ range printf "job:flotilla_manual:info{job=%q}" $labels.job | query }}{{ .Labels.url }}{{ end }}/runbooks/two-sites.html'
 
   # Only nodes in contact with a majority report these metrics. Without a majority anywhere, FlotillaNoPrimary fires instead.

@@ -276,7 +276,7 @@ impl Facts {
         let for_partners = [
             (is_witness, "the node is a witness: it serves no partners"),
             (is_reserve, "the node is a reserve: it serves no partners until it is promoted"),
-            (is_closed && !is_reserve && !is_witness, "this site is closed for a hand-over to its reserve"),
+            (is_closed && !is_reserve && !is_witness, "this cluster is closed for a hand-over to its reserve"),
             (!is_witness && !is_reserve && !self.partner_ports.is_serving(), "the partner port is not open"),
             (
                 !is_closed && !is_witness && partners_elsewhere(&self.consensus).is_some(),

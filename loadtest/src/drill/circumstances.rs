@@ -86,7 +86,7 @@ fn layout(arguments: &DrillArguments) -> String {
     if arguments.promotions.is_some() {
         let round_trip_ms = arguments.reserve_round_trip_ms;
         return format!(
-            "for each promotion a new main site of two nodes, and a reserve {round_trip_ms} ms away; processes in network namespaces of one machine"
+            "for each promotion a new main cluster of two nodes, and a reserve {round_trip_ms} ms away; processes in network namespaces of one machine"
         );
     }
     let zones =
@@ -111,15 +111,14 @@ fn load(arguments: &DrillArguments) -> String {
 
 fn not_tested(arguments: &DrillArguments) -> Vec<String> {
     if arguments.promotions.is_some() {
-        let own =
-            "Zones, an old site whose folders are partly lost, and partners that repeat their uploads at the new site.";
+        let own = "Zones, an old cluster whose folders are partly lost, and partners that repeat their uploads in the new cluster.";
         return [NEVER_TESTED[0], NEVER_TESTED[1], own].map(str::to_owned).to_vec();
     }
     let mut cases = NEVER_TESTED.map(str::to_owned).to_vec();
     let reserve = if arguments.reserve {
-        "A planned switch to the reserve, and the return of the old site after the promotion."
+        "A planned switch to the reserve, and the return of the old cluster after the promotion."
     } else {
-        "A reserve site, and the loss of both zones."
+        "A reserve, and the loss of both zones."
     };
     cases.push(reserve.to_owned());
     let faults = missing_faults(arguments.rounds);

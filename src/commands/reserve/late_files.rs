@@ -70,12 +70,12 @@ fn with_report(restored: &RestoredLateFiles) -> String {
     let mut parts = vec![restored_in_words(restored), told(&restored.recovery)];
     if !restored.uncounted_downloads.is_empty() {
         parts.push(format!(
-            "These downloads from the old site meet no deadline, so they may be reported as missing:\n  {}",
+            "These downloads from the old cluster meet no deadline, so they may be reported as missing:\n  {}",
             restored.uncounted_downloads.join("\n  ")
         ));
     }
     if restored.can_trust_guards {
-        parts.push("The guards have the old site's whole memory again. Run 'flotilla guard trust'.".to_owned());
+        parts.push("The guards have the old cluster's whole memory again. Run 'flotilla guard trust'.".to_owned());
     }
     parts.join("\n\n")
 }
@@ -87,17 +87,17 @@ fn restored_in_words(restored: &RestoredLateFiles) -> String {
     }
     lines.push(other_receivers_in_words(restored).to_owned());
     if restored.has_later_recovery {
-        lines.push("The new site has itself been recovered since, so every open delivery is held.".to_owned());
+        lines.push("The new cluster has itself been recovered since, so every open delivery is held.".to_owned());
     }
     if restored.has_dropped_transfers {
         lines.push(
-            "The new site's transfer log no longer reaches back to the promotion. A partner may have repeated a file unnoticed, so every open delivery is held."
+            "The new cluster's transfer log no longer reaches back to the promotion. A partner may have repeated a file unnoticed, so every open delivery is held."
                 .to_owned(),
         );
     }
     if restored.lacks_late_transfers {
         lines.push(
-            "The old site's transfer log has dropped late transfers. Their files may be fetched or sent again, so ask the receivers before you resume the schedules."
+            "The old cluster's transfer log has dropped late transfers. Their files may be fetched or sent again, so ask the receivers before you resume the schedules."
                 .to_owned(),
         );
     }
@@ -114,7 +114,7 @@ fn restored_in_words(restored: &RestoredLateFiles) -> String {
         let detail = if is_plain(item) { item.detail.as_str() } else { "see below" }.to_owned();
         [account, path, or_dash(item.transfer), result, detail, deliveries_in_words(&item.deliveries)]
     };
-    let header = ["account", "path", "transfer", "result", "detail", "deliveries at the old site"];
+    let header = ["account", "path", "transfer", "result", "detail", "deliveries in the old cluster"];
     lines.push(table(header, restored.items.iter().map(row)));
     let remark =
         |item: &RestoredItem| format!("{}/{}: {}: {}", item.account, item.path, item.result.name(), item.detail);
@@ -139,7 +139,7 @@ fn heading(folder: &Path, [reserve, own]: [&str; 2], unread_nodes: usize) -> Vec
     let folder = folder.display();
     let mut lines = vec![match reserve {
         "" => format!("The log in {folder} ends at {own}."),
-        _ => format!("The new site has continued from {reserve}, and the log in {folder} ends at {own}."),
+        _ => format!("The new cluster has continued from {reserve}, and the log in {folder} ends at {own}."),
     }];
     if unread_nodes > 0 {
         lines.push(format!(
@@ -166,8 +166,16 @@ fn shown(found: &LateFiles) -> String {
     if found.items.is_empty() {
         lines.push("This log has no late file. To list other files, add --file or --all.".to_owned());
     } else {
-        let header =
-            ["account", "path", "size", "arrived", "at the new site", "at the old site", "contents", "deliveries"];
+        let header = [
+            "account",
+            "path",
+            "size",
+            "arrived",
+            "in the new cluster",
+            "in the old cluster",
+            "contents",
+            "deliveries",
+        ];
         lines.push(table(header, found.items.iter().map(row)));
     }
     let failures = found.items.iter().filter_map(|item| Some((item, item.export_failure.as_ref()?)));
@@ -186,7 +194,7 @@ fn row(item: &LateFile) -> [String; 8] {
         (Some(path), _) => path.display().to_string(),
         (None, Some(_)) => "NOT EXPORTED".to_owned(),
         (None, None) if item.is_quarantined => "in the quarantine".to_owned(),
-        (None, None) => if item.has_contents { "stored" } else { "deleted at the old site" }.to_owned(),
+        (None, None) => if item.has_contents { "stored" } else { "deleted in the old cluster" }.to_owned(),
     };
     let account = item.account.clone();
     let path = item.path.clone();

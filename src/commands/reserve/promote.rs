@@ -17,14 +17,14 @@ use crate::commands::recovery_report::{announce, answer_with, verdict};
 use crate::commands::restore::safeguards;
 use crate::descriptors;
 
-const NO_FENCE: &str = "The new site gets a new cluster id, but that is NO FENCE. An old site that is only cut off keeps its majority, accepts\n\
-                        files and delivers them, until the new site can reach it. Only you can make sure that it is stopped.";
+const NO_FENCE: &str = "The new cluster gets its own id, but that is NO FENCE. An old cluster that is only cut off keeps its majority, accepts\n\
+                        files and delivers them, until the new cluster can reach it. Only you can make sure that it is stopped.";
 
-const NO_REHEARSAL: &str = "Even a promoted snapshot of this host stops the old site as soon as it reaches it. For a test, use\n\
+const NO_REHEARSAL: &str = "Even a promoted snapshot of this host stops the old cluster as soon as it reaches it. For a test, use\n\
                             'flotilla reserve rehearse'.";
 
-const STILL_CLOSED: &str = "If this reserve was removed after the hand-over, the main site has opened again, and --force is needed. Has \
-                            the main site stayed closed?";
+const STILL_CLOSED: &str = "If this reserve was removed after the hand-over, the main cluster has opened again, and --force is needed. Has \
+                            the main cluster stayed closed?";
 
 #[derive(Serialize)]
 struct PromotionResult<'a> {
@@ -62,7 +62,7 @@ pub(crate) async fn run(arguments: &PromoteArguments, format: Format) -> Result<
     }
     announce(format, &text)?;
     if arguments.force && !arguments.yes {
-        confirm("Are all nodes of the old site stopped, so that the reserve may take over?")?;
+        confirm("Are all nodes of the old cluster stopped, so that the reserve may take over?")?;
     }
     if plan.findings.is_closure_unchecked && !arguments.yes {
         confirm(STILL_CLOSED)?;
@@ -77,13 +77,13 @@ fn next_steps(options: &PromoteOptions, cluster_id: &str, findings: &PromotionFi
     let config = options.node_file.display();
     let step = |command: &str, purpose: &str| format!("  flotilla {command} --config {config}   # {purpose}");
     let mut lines = vec![
-        format!("This node is now the only node of the new main site, the cluster {cluster_id}."),
+        format!("This node is now the only node of the new main cluster {cluster_id}."),
         format!("The complete report is in {}.", options.config.node.data_dir.join("promotion.json").display()),
         format!("\nNext:\n  flotilla run --config {config}"),
         format!("  # point the partners' address to {}", options.config.node.name),
     ];
     if findings.is_forced {
-        lines.push(step("queue list --state outcome-unknown", "steps that the old site may have run"));
+        lines.push(step("queue list --state outcome-unknown", "steps that the old cluster may have run"));
         lines.push(step("schedule list", "suspended schedules"));
         lines.push(step("file list --unavailable", "files without contents"));
     }

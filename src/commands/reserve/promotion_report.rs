@@ -49,10 +49,10 @@ pub(super) fn of(findings: &PromotionFindings, report_file: &str) -> String {
 
 fn possible_loss(findings: &PromotionFindings) -> String {
     match (findings.is_forced, findings.complete_until.as_ref().zip(findings.possible_loss_ms)) {
-        (false, _) if findings.is_closure_unchecked => "none, if the main site has stayed closed".to_owned(),
-        (false, _) => "none: the main site has handed over".to_owned(),
+        (false, _) if findings.is_closure_unchecked => "none, if the main cluster has stayed closed".to_owned(),
+        (false, _) => "none: the main cluster has handed over".to_owned(),
         (true, Some((time, age_ms))) => {
-            format!("whatever the main site acknowledged after {time} ({} s ago)", age_ms.div_ceil(1000))
+            format!("whatever the main cluster acknowledged after {time} ({} s ago)", age_ms.div_ceil(1000))
         }
         (true, None) => "unknown: the reserve has never been complete".to_owned(),
     }

@@ -1,4 +1,4 @@
-//! A forced promotion after the main site has died, and the return of that site. The nodes have root keys.
+//! A forced promotion after the main cluster has died, and the return of that site. The nodes have root keys.
 
 use anyhow::Result;
 use flotilla_local_cluster::{Place, Role, wait_until};
@@ -32,7 +32,7 @@ async fn a_forced_promotion_names_its_losses_and_the_old_site_gives_them_back() 
     let slow = upload_out_of_reach(&scene, RESERVE, "slow").await?;
     scene.cluster.nodes[RESERVE].kill()?;
     is_refused(&scene, RESERVE, "reserve promote", "has not handed over").await?;
-    is_refused(&scene, RESERVE, "reserve promote --force --yes", "a primary of the old site answers").await?;
+    is_refused(&scene, RESERVE, "reserve promote --force --yes", "a primary of the old cluster answers").await?;
     scene.upload(0, "alice", "in/late", contents(200)).await?;
     scene.cluster.nodes[0].kill()?;
     scene.cluster.nodes[1].kill()?;

@@ -1,4 +1,4 @@
-//! A hand-over closes the main site, waits for running events and for the reserve, and ends only with the reserve's consent.
+//! A hand-over closes the main cluster, waits for running events and for the reserve, and ends only with the reserve's consent.
 
 use anyhow::Result;
 use flotilla_api::SiteHandOverPhase;
@@ -18,7 +18,7 @@ fn recorded_hand_over(scene: &Scene) -> Result<Option<u64>> {
 async fn until_refused(scene: &Scene, index: usize) -> Result<()> {
     wait_until("the node refuses partners", DEADLINE, async || {
         let (status, body) = scene.get(index, "alice", "first").await?;
-        let is_closed = String::from_utf8_lossy(&body).contains("this site is closed");
+        let is_closed = String::from_utf8_lossy(&body).contains("this cluster is closed");
         Ok((status == StatusCode::SERVICE_UNAVAILABLE && is_closed).then_some(()))
     })
     .await
@@ -42,7 +42,7 @@ async fn a_hand_over_refuses_changes_and_waits_for_a_running_step() -> Result<()
     assert!(refusal.contains("events are still running (1 in all)") && refusal.contains("of alice"), "{refusal}");
     assert_eq!(recorded_hand_over(&scene)?, None);
     assert_eq!(scene.put(0, "alice", "late", vec![2; 10]).await?.status(), StatusCode::SERVICE_UNAVAILABLE);
-    assert!(scene.refusal("param set Files.replicas 1").await?.contains("this site is closed"));
+    assert!(scene.refusal("param set Files.replicas 1").await?.contains("this cluster is closed"));
     let ready = scene.cluster.client().get(format!("{}/readyz", scene.cluster.nodes[0].admin_url())).send().await?;
     assert!(!ready.status().is_success() && ready.text().await?.contains("closed for a hand-over"));
 
@@ -79,7 +79,7 @@ async fn a_closed_site_stays_closed_until_the_reserve_confirms_a_cancellation() 
     reserve_where(&scene, 0, "the reserve is back", |reserve| reserve.is_in_contact).await?;
     scene.run("reserve hand-over --wait 60s").await?;
     scene.cluster.nodes[RESERVE].kill()?;
-    assert!(scene.refusal("servers remove 3").await?.contains("this site is closed"));
+    assert!(scene.refusal("servers remove 3").await?.contains("this cluster is closed"));
     scene.refusal("reserve hand-over --cancel --wait 0").await?;
     scene.run("servers remove 3").await?;
     scene.cluster.wait_ready(0).await?;
@@ -88,7 +88,7 @@ async fn a_closed_site_stays_closed_until_the_reserve_confirms_a_cancellation() 
     // The removed reserve still has its answer on the disk, so it must not promise that nothing is lost.
     scene.cluster.nodes[0].kill()?;
     scene.cluster.nodes[1].kill()?;
-    is_refused(&scene, RESERVE, "reserve promote", "Has the main site stayed closed?").await
+    is_refused(&scene, RESERVE, "reserve promote", "Has the main cluster stayed closed?").await
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! The site that this cluster has replaced by a promotion: `cluster/oldSite`.
+//! The cluster that this one has replaced by a promotion: `cluster/oldSite`.
 
 use flotilla_model::NodeId;
 use jiff::Timestamp;
@@ -16,7 +16,7 @@ pub struct OldSite {
     pub unconfirmed: Vec<OldNodeView>,
 }
 
-/// A node of a site that was replaced by its reserve.
+/// A node of a cluster that was replaced by its reserve.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct OldNodeView {
     #[schema(value_type = u64)]
@@ -31,7 +31,7 @@ pub struct OldNodeView {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LateFilesRequest {
-    /// The id of the old site's cluster.
+    /// The id of the old cluster.
     pub cluster_id: String,
     /// A late file whose name is taken will be restored under a numbered name. The audit log records this, and an approver sees it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -73,7 +73,7 @@ pub struct LateContents {
 #[serde(deny_unknown_fields)]
 pub struct LateChangesRequest {
     pub permission: String,
-    /// The id of the old site's cluster.
+    /// The id of the old cluster.
     pub cluster_id: String,
     /// The changes in the format of the nodes' log, as Base64.
     pub changes: String,
@@ -112,6 +112,6 @@ pub struct RefusedLateChange {
     /// The change's position in the request, from 0.
     pub position: u32,
     pub detail: String,
-    /// Whether another comparison of the sites may lead to a change that is accepted.
+    /// Whether another comparison of the clusters may lead to a change that is accepted.
     pub is_temporary: bool,
 }

@@ -1,4 +1,4 @@
-//! Reserve sites, and the planned switch to one: `cluster/reserve`.
+//! Reserves, and the planned switch to one: `cluster/reserve`.
 
 use flotilla_model::NodeId;
 use jiff::Timestamp;
@@ -12,7 +12,7 @@ const LOSS_WARNING_MS: u64 = 60_000;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ReserveStatus {
     pub reserves: Vec<ReserveView>,
-    /// Present while this site is closed for a switch to a reserve.
+    /// Present while this cluster is closed for a switch to a reserve.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hand_over: Option<SiteHandOver>,
 }
@@ -30,7 +30,7 @@ pub struct ReserveView {
     pub last_contact_at: Option<Timestamp>,
     /// The reserve has everything that was acknowledged before this moment.
     pub complete_at: Timestamp,
-    /// The time since `complete_at`; 0 if the reserve is in contact and lacks nothing. Only a node of the main site can report 0.
+    /// The time since `complete_at`; 0 if the reserve is in contact and lacks nothing. Only a node of the main cluster can report 0.
     pub possible_loss_ms: u64,
     /// The contents that the reserve is known to lack. A reserve without contact cannot count files that it has not heard of.
     pub missing_files: u64,
@@ -52,7 +52,7 @@ impl ReserveView {
     }
 }
 
-/// The hand-over that has closed this site.
+/// The hand-over that has closed this cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SiteHandOver {
     #[schema(value_type = u64)]
@@ -72,7 +72,7 @@ pub enum SiteHandOverPhase {
     Draining,
     /// The reserve has everything and can be promoted.
     Ready,
-    /// The site stays closed until the reserve confirms that it has not been promoted.
+    /// The cluster stays closed until the reserve confirms that it has not been promoted.
     Cancelling,
 }
 

@@ -1,6 +1,6 @@
 //! About once a second, a reserve has a primary confirm its state, compares its store with that state, and reports the result.
 //!
-//! The result reaches the reserve's own disk before the main site. The main site can therefore rely on an answer to a hand-over: a
+//! The result reaches the reserve's own disk before the main cluster. The main cluster can therefore rely on an answer to a hand-over: a
 //! promotion reads the same answer from the disk.
 
 use std::sync::Arc;
@@ -29,7 +29,7 @@ const CONFIRMATION_PATIENCE: Duration = Duration::from_secs(600);
 /// because a reserve that is busy counting must not seem to have lost contact.
 const RECOUNT_INTERVAL: Duration = Duration::from_secs(3);
 
-/// Whether the main site should get this report.
+/// Whether the main cluster should get this report.
 fn is_news(report: &ReserveReport, last: Option<&ReserveReport>) -> bool {
     let findings = |one: &ReserveReport| (one.data_digest, one.missing_files, one.obstacle.clone());
     last.is_none_or(|last| {
@@ -76,7 +76,7 @@ impl Reserve {
         }
     }
 
-    /// Keeps the queue filled and the reserve's own status current while the main site is gone or the log is behind.
+    /// Keeps the queue filled and the reserve's own status current while the main cluster is gone or the log is behind.
     async fn recount(self: &Arc<Self>) {
         let view = self.consensus.view();
         let shortfall = self.compare(&view, None).await;
@@ -150,7 +150,7 @@ impl Reserve {
         }
         let change = ReserveChange::Report { node: self.node, report, answer };
         if let Err(error) = self.consensus.propose(Command::Members(ChangeReserve { change, now_ms: now_ms() })).await {
-            tracing::debug!(%error, "the main site has not received the reserve's report");
+            tracing::debug!(%error, "the main cluster has not received the reserve's report");
         }
     }
 

@@ -1,14 +1,14 @@
-//! Stops the old site after its reserve has been promoted.
+//! Stops the old cluster after its reserve has been promoted.
 //!
-//! The new site sends each old address a notice that is sealed under the old cluster's secret. A node that receives the notice stops for
-//! good. This is no fence: a site that is cut off from the new one receives nothing, and keeps running.
+//! The new cluster sends each old address a notice that is sealed under the old cluster's secret. A node that receives the notice stops for
+//! good. This is no fence: a cluster that is cut off from the new one receives nothing, and keeps running.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `proofs` | what makes an inquiry, a notice and a receipt credible |
 //! | `old_site` | how a node learns that it was replaced, and stops |
 //! | `new_site` | sends the notices and records the receipts |
-//! | `rivals` | the nodes of a second site that keep running |
+//! | `rivals` | the nodes of a second cluster that keep running |
 
 mod new_site;
 mod old_site;
@@ -34,10 +34,10 @@ pub(crate) use old_site::Superseded;
 pub(crate) use proofs::Proofs;
 pub(crate) use rivals::Rivals;
 
-/// Shorter than the time for which the other site waits for the answer.
+/// Shorter than the time for which the other cluster waits for the answer.
 const PRIMARY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// This node's part in a promotion, as a member of either site.
+/// This node's part in a promotion, as a member of either cluster.
 pub(crate) struct Succession {
     pub(crate) node: NodeId,
     /// 32 hexadecimal digits.

@@ -12,7 +12,7 @@ use tokio::time::sleep;
 
 use super::{Succession, ask, proofs};
 
-/// An old site that can be reached again keeps working until the next notice, so the pause is short.
+/// An old cluster that can be reached again keeps working until the next notice, so the pause is short.
 const SEND_EVERY: Duration = Duration::from_secs(1);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// A confirmation is rejected if another one was recorded at the same time.
@@ -36,7 +36,7 @@ impl Succession {
                     let address = &old.mesh_address;
                     tracing::error!(
                         address,
-                        "an old node refuses the notice, because it was promoted too, or its site has changed the secret or removed the reserve: stop it by hand"
+                        "an old node refuses the notice, because it was promoted too, or its cluster has changed the secret or removed the reserve: stop it by hand"
                     );
                 }
             }
@@ -81,9 +81,9 @@ impl Succession {
                 return;
             };
             if self.consensus.propose(command).await.is_ok_and(|applied| applied.outcome.is_ok()) {
-                return tracing::info!(node = %old.node, address = old.mesh_address, "a node of the old site has stopped");
+                return tracing::info!(node = %old.node, address = old.mesh_address, "a node of the old cluster has stopped");
             }
         }
-        tracing::warn!(node = %old.node, address = old.mesh_address, "cannot record that a node of the old site has stopped");
+        tracing::warn!(node = %old.node, address = old.mesh_address, "cannot record that a node of the old cluster has stopped");
     }
 }

@@ -18,8 +18,8 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// Contents of `superseded.json`, and the error with which the node ends.
 #[derive(Clone, Debug, Serialize, Deserialize, thiserror::Error)]
 #[error(
-    "this site was replaced by its reserve {} at {:.0}, so this node has stopped for good and keeps its data: restore the files that the new \
-     site lacks with 'flotilla reserve late-files --restore'; to use the host again, run 'flotilla join' with an empty folder",
+    "this cluster was replaced by its reserve {} at {:.0}, so this node has stopped for good and keeps its data: restore the files that the new \
+     cluster lacks with 'flotilla reserve late-files --restore'; to use the host again, run 'flotilla join' with an empty folder",
     .promotion.mesh_address,
     from_ms(.promotion.promoted_ms)
 )]
@@ -43,7 +43,7 @@ impl Superseded {
         dir.write_versioned(&dir.superseded_file(), Self::FORMAT_VERSION, self)
     }
 
-    /// Passes the notice to the other old nodes, and confirms it to the new site. Each refused start tries again.
+    /// Passes the notice to the other old nodes, and confirms it to the new cluster. Each refused start tries again.
     pub(crate) async fn spread(&self, dialler: &Dialler) {
         let notice = PlainRequest::Notice { sealed: self.sealed.clone() };
         let receipt = PlainRequest::Receipt { receipts: self.receipts.clone() };
@@ -64,7 +64,7 @@ impl Succession {
             if self.rivals.note(address, Instant::now()) {
                 tracing::error!(
                     address,
-                    "a node that is no reserve of this cluster reports its promotion: stop one of the two sites"
+                    "a node that is no reserve of this cluster reports its promotion: stop one of the two clusters"
                 );
             }
             return PlainAnswer::Refused;
@@ -79,7 +79,7 @@ impl Succession {
                 && let Err(error) = record.write(&self.dir)
             {
                 tracing::error!(%error, "the promotion of the reserve cannot be recorded: do not start this node again");
-                // Without a receipt, the new site keeps sending its notice.
+                // Without a receipt, the new cluster keeps sending its notice.
                 record.receipts.clear();
             }
             receipts.clone_from(&superseded.get_or_insert(record).receipts);
@@ -87,7 +87,7 @@ impl Succession {
         PlainAnswer::Stopping { receipts }
     }
 
-    /// Asks the reserves whether they were promoted. A site that returns after an outage thus stops before it runs any step.
+    /// Asks the reserves whether they were promoted. A cluster that returns after an outage thus stops before it runs any step.
     pub(crate) async fn ask_reserves(&self) -> anyhow::Result<()> {
         let proofs = self.proofs();
         let state = self.consensus.view().state.clone();

@@ -1,14 +1,14 @@
-//! Proofs by the old cluster's secret. The reserve computes everything at its promotion, so the new site may rotate its secret afterwards.
+//! Proofs by the old cluster's secret. The reserve computes everything at its promotion, so the new cluster may rotate its secret afterwards.
 //!
 //! Every proof covers the old cluster's id, so it is worthless in another cluster with the same secret: a restored copy, a rehearsal, or
-//! the new site itself.
+//! the new cluster itself.
 
 use flotilla_mesh::PlainRequest;
 use flotilla_model::{Member, NodeId, OldNode, Promotion, PromotionNotice};
 use flotilla_pki::{Key, Purpose, SecretSet, constant_time_eq};
 use ring::digest::{SHA256, digest};
 
-/// Makes and verifies the proofs of one cluster. There is one for each secret, because the sites may be at different steps of a rotation.
+/// Makes and verifies the proofs of one cluster. There is one for each secret, because the clusters may be at different steps of a rotation.
 pub(crate) struct Proofs {
     cluster: String,
     mac_keys: Vec<Key>,
@@ -72,7 +72,7 @@ impl Proofs {
     }
 }
 
-/// The new site keeps only hashes, so its state proves nothing to an old node.
+/// The new cluster keeps only hashes, so its state proves nothing to an old node.
 fn hashes(proofs: &[String]) -> Vec<String> {
     proofs.iter().map(|proof| hex::encode(digest(&SHA256, proof.as_bytes()))).collect()
 }

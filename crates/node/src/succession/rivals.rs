@@ -1,4 +1,4 @@
-//! The nodes of a second site that keeps running beside this one. Both sites then serve partners, and only a person can end that.
+//! The nodes of a second cluster that keeps running beside this one. Both clusters then serve partners, and only a person can end that.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

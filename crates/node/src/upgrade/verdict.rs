@@ -67,7 +67,7 @@ impl OlderPeers {
 /// A closed site accepts no change of its formats, so its nodes would never open their ports.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "a hand-over has closed this site, so its data cannot be upgraded. Nothing was changed. Start the cluster's earlier release on all \
+    "a hand-over has closed this cluster, so its data cannot be upgraded. Nothing was changed. Start the cluster's earlier release on all \
      nodes, and complete or cancel the hand-over. If it is already cancelled, start this node when the others are serving, or let it \
      catch up with the earlier release first"
 )]

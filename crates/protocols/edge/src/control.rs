@@ -137,12 +137,12 @@ impl Edges {
                     return Ok(());
                 };
                 self.log.propose(self.new_keys(edge, row, Entitlement::Successor).await?).await.map_err(unusable)?;
-                tracing::info!(edge = %edge.name, "took over an Edge from the old site");
+                tracing::info!(edge = %edge.name, "took over an Edge from the old cluster");
                 Ok::<_, EdgeError>(())
             };
             let error = taking.await.err();
             if let Some(error) = error.as_ref().filter(|error| Some(*error) != last_error.as_ref()) {
-                tracing::warn!(edge = %edge.name, %error, "cannot take over an Edge from the old site yet");
+                tracing::warn!(edge = %edge.name, %error, "cannot take over an Edge from the old cluster yet");
             }
             last_error = error;
             sleep(RETRY_PAUSE).await;

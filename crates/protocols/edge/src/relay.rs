@@ -36,7 +36,7 @@ const STRANGERS_MAX: usize = 256;
 const SETTINGS_LIFETIME: Duration = Duration::from_secs(60);
 
 /// The remedy for a replaced site, its copies and its other reserves.
-const REPLACED: &str = "a reserve was promoted and has replaced this site: stop this site; only if the promoted site is gone for good, run \
+const REPLACED: &str = "a reserve was promoted and has replaced this cluster: stop this cluster; only if the promoted cluster is gone for good, run \
                         'flotilla edge init' on the Edge, and add it with the new code";
 
 #[derive(Debug, thiserror::Error)]
@@ -191,7 +191,7 @@ impl Shared {
                 folder.cluster().map_or_else(|| "another cluster".to_owned(), |id| format!("the cluster {id}"));
             let remedy = match (&intent, cluster) {
                 _ if folder.is_replaced_owner(certificate) => REPLACED,
-                // Another cluster has taken the Edge from the old site first.
+                // Another cluster has taken the Edge from the old cluster first.
                 (Intent::Renew { is_successor: true, .. }, _) if folder.is_former_owner(certificate) => TAKE_OVER,
                 (Intent::Renew { owner, takes_over: true, is_successor }, _)
                     if *is_successor || !*self.ready.is_served.borrow() =>

@@ -205,7 +205,7 @@ impl Partners {
         let detail = match (self.standby)() {
             None => return Ok(()),
             Some(_) if self.state().members.is_handed_over() => {
-                "this site is closed while another takes over: try again shortly at the usual address".to_owned()
+                "this cluster is closed while another takes over: try again shortly at the usual address".to_owned()
             }
             Some(url) if url.is_empty() => "there is no primary at the moment".to_owned(),
             Some(url) => format!("partners are served at {url}"),

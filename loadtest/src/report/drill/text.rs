@@ -78,7 +78,7 @@ pub(in crate::report) fn facts(drill: &DrillRecord) -> Vec<(&'static str, String
     }
     if let Some(promotion) = &drill.promotion {
         let took = duration(promotion.took_s);
-        facts.push(("Promotion", format!("the reserve accepted uploads {took} after the main site was lost")));
+        facts.push(("Promotion", format!("the reserve accepted uploads {took} after the main cluster was lost")));
     }
     facts
 }

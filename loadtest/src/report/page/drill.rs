@@ -33,7 +33,7 @@ const METHOD: [&str; 6] = [
 const METHOD_OF_PROMOTIONS: [&str; 2] = [
     "<b>Restored</b> and <b>Held</b> count the items in the report of <code>flotilla reserve late-files --restore</code>, and <b>Named</b> \
      those that it left to a person. <b>Answers</b> counts the unknown outcomes, which the drill answers by looking at the receiving site.",
-    "<b>Lost</b> counts acknowledged files that were not named, and are missing at the new site or the receiving site. <b>Duplicated</b> \
+    "<b>Lost</b> counts acknowledged files that were not named, and are missing in the new cluster or the receiving site. <b>Duplicated</b> \
      counts files that arrived at the receiving site a second time, or kept their temporary name too.",
 ];
 
@@ -51,7 +51,7 @@ pub(in crate::report) fn html(drill: &DrillRecord) -> String {
     let (rounds, method) = if drill.is_of_promotions() {
         let rows: Vec<String> = drill.restores.iter().map(|one| row(one.has_passed(), &one.cells())).collect();
         (
-            table("Each round loses the main site and promotes its reserve", &RESTORE_COLUMNS, "totals", &rows),
+            table("Each round loses the main cluster and promotes its reserve", &RESTORE_COLUMNS, "totals", &rows),
             &METHOD_OF_PROMOTIONS[..],
         )
     } else {

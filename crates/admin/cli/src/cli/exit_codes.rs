@@ -15,7 +15,7 @@ pub(crate) const CHANGES: &str = "Exit codes: 1 if an event was refused; the oth
 pub(crate) const NODE_REMOVE: &str = "Exit codes: with --wait, 3 on timeout; the removal continues.";
 pub(crate) const SECRET_CHANGE: &str =
     "Exit codes: 1 if some nodes do not have the new secret after a minute; the change continues.";
-pub(crate) const RUN: &str = "Exit codes: 0 after a clean shutdown, 2 if the node file is invalid, 70 if an essential component failed, 71 if the node was removed from its cluster, or its site was replaced by the reserve.";
+pub(crate) const RUN: &str = "Exit codes: 0 after a clean shutdown, 2 if the node file is invalid, 70 if an essential component failed, 71 if the node was removed from its cluster, or the cluster was replaced by the reserve.";
 pub(crate) const BACKUP: &str = "Exit codes: with --verify, 0 if the archive can be restored, otherwise 1. If a cluster is named, 0 also means that it has recorded the backup.";
 pub(crate) const RECOVER: &str = "Exit codes: 5 if the node was created but something is lost or unprotected; with --dry-run and without --exit-code, 0 if recovery is possible, even if files are missing, otherwise 1; 2 without a terminal and without --yes.";
 pub(crate) const DEMO: &str = "Exit codes: 0 if the file went through the cluster, no file was lost with --zones, and the nodes shut down cleanly, otherwise 1.";

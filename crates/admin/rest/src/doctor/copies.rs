@@ -48,7 +48,7 @@ pub(crate) fn postponed_recovery(state: &State, node: NodeId) -> Option<Finding>
 }
 
 pub(crate) fn rival_nodes(status: &NodeStatus) -> Vec<Finding> {
-    let remedy = "stop one of the two sites by hand; then list its files with 'flotilla reserve late-files'";
+    let remedy = "stop one of the two clusters by hand; then list its files with 'flotilla reserve late-files'";
     let running = |address| {
         let detail = format!("a second cluster is running at {address}, and both may accept and deliver files");
         failed(status.node, "two-sites", detail, Some(remedy))

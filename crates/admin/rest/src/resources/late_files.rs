@@ -1,4 +1,4 @@
-//! `cluster/oldSite/lateFiles`: the restore of an old site's changes. The client compares both sites, because only it can read the old one.
+//! `cluster/oldSite/lateFiles`: the restore of an old cluster's changes. The client compares both clusters, because only it can read the old one.
 //!
 //! The changes contain whole events with their routes, so the restore as a whole needs an approval under four eyes. As with a backup, the
 //! administrator then receives a permission for the further requests. The names and hashes that the comparison finds need a second one.
@@ -37,12 +37,12 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Cluster);
     routes
         .post("/cluster/oldSite/lateFiles", begin)
-        .named("beginLateFiles", "A permission to restore the late files of the old site; recorded in the audit log")
+        .named("beginLateFiles", "A permission to restore the late files of the old cluster; recorded in the audit log")
         .explained("This and the next three operations serve `flotilla reserve late-files --restore`.")
         .refuses(&[Code::WrongState]);
     routes
         .post("/cluster/oldSite/lateFiles/state", state)
-        .named("getStateForLateFiles", "The replicated state, for the comparison with the old site's")
+        .named("getStateForLateFiles", "The replicated state, for the comparison with the old cluster's")
         .answers_as(StatusCode::OK, BYTES, "The state, in the format of the nodes' snapshots");
     routes
         .put("/cluster/oldSite/lateFiles/contents/{id}", store)
@@ -50,7 +50,7 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::WrongState]);
     routes
         .post("/cluster/oldSite/lateFiles/changes", change)
-        .named("restoreLateFiles", "Makes changes of the old site; each succeeds or is refused individually")
+        .named("restoreLateFiles", "Makes changes of the old cluster; each succeeds or is refused individually")
         .refuses(&[Code::WrongState]);
 }
 
@@ -225,7 +225,7 @@ fn refusal(position: u32, rejection: &Rejection) -> RefusedLateChange {
     use Rejection as R;
     let (is_temporary, detail) = match rejection {
         R::ConditionFailed | R::Contents(NoSuchBlob) => {
-            (true, "the new site kept changing it: repeat the command".to_owned())
+            (true, "the new cluster kept changing it: repeat the command".to_owned())
         }
         R::Queue(WrongEventState { .. } | NoSuchEvent { .. }) => (true, format!("{rejection}: repeat the command")),
         R::Files(NameTaken { .. }) | R::Recovery(LateRunMissing { .. }) => (true, rejection.to_string()),

@@ -50,12 +50,12 @@ fn view(state: &State) -> OldSite {
 }
 
 pub(super) fn metrics(registry: &mut Registry, state: &State, status: &NodeStatus) {
-    let help = "Nodes of a replaced site that have not confirmed that they have stopped";
+    let help = "Nodes of a replaced cluster that have not confirmed that they have stopped";
     gauge(registry, "old_site_unconfirmed_nodes", help, recovery::old_nodes(state).len() as u64);
     gauge(
         registry,
         "rival_nodes",
-        "Nodes of a second running site that this node hears",
+        "Nodes of a second running cluster that this node hears",
         status.rival_nodes.len() as u64,
     );
 }

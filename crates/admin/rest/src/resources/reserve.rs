@@ -1,4 +1,4 @@
-//! `cluster/reserve`: the possible loss of each reserve, and the hand-over of this site to one.
+//! `cluster/reserve`: the possible loss of each reserve, and the hand-over of this cluster to one.
 
 use actix_web::web;
 use flotilla_api::{
@@ -26,13 +26,13 @@ pub(super) fn add(routes: &mut Routes) {
     routes.get("/cluster/reserve", show).named("getReserve", "The possible loss of each reserve, and any hand-over");
     routes
         .post("/cluster/reserve/handover", hand_over)
-        .named("handOverSite", "Closes this site, so that a reserve can take over without loss")
+        .named("handOverSite", "Closes this cluster, so that a reserve can take over without loss")
         .explained("Promote the reserve once the phase is `ready`.")
         .refuses(&[Code::NotFound, Code::WrongState]);
     routes
         .post("/cluster/reserve/handover/cancel", cancel)
         .named("cancelSiteHandOver", "Cancels the hand-over to a reserve")
-        .explained("The site opens when the reserve has confirmed that it has not been promoted.")
+        .explained("The cluster opens when the reserve has confirmed that it has not been promoted.")
         .refuses(&[Code::WrongState]);
 }
 
@@ -81,7 +81,7 @@ fn successor(status: &ReserveStatus, to: Option<NodeId>) -> Result<NodeId, ApiEr
     }
 }
 
-/// Needs no other node, so that either site can answer while the other is gone.
+/// Needs no other node, so that either cluster can answer while the other is gone.
 pub(crate) fn status(admin: &Admin, state: &State) -> ReserveStatus {
     if state.members.reserves().next().is_none() {
         return ReserveStatus::default();
@@ -99,7 +99,7 @@ pub(crate) fn status(admin: &Admin, state: &State) -> ReserveStatus {
     }
 }
 
-/// Whether this node learns of each change immediately. Otherwise the main site may have acknowledged changes that its state lacks.
+/// Whether this node learns of each change immediately. Otherwise the main cluster may have acknowledged changes that its state lacks.
 fn is_current(admin: &Admin, state: &State) -> bool {
     let own = admin.parts().facts.status();
     let peers = admin.parts().facts.peers();
@@ -160,7 +160,7 @@ struct ReserveLabels {
 }
 
 pub(super) fn metrics(registry: &mut Registry, status: &ReserveStatus) {
-    let help = "1 while this site is closed for a hand-over to a reserve";
+    let help = "1 while this cluster is closed for a hand-over to a reserve";
     gauge(registry, "site_closed", help, u64::from(status.hand_over.is_some()));
     let mut register = |name: &str, help: &str, value: fn(&ReserveView) -> u64| {
         let family = Family::<ReserveLabels, Gauge>::default();

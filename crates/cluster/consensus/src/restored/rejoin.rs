@@ -137,8 +137,8 @@ impl Rejoin {
             && !std::mem::replace(has_warned, true)
         {
             tracing::error!(
-                "no primary can be elected, because a reserve has newer data than the copies that this site started from: stop \
-                 this site and promote the reserve, or stop the reserve to continue with the older data"
+                "no primary can be elected, because a reserve has newer data than the copies that this cluster started from: stop \
+                 this cluster and promote the reserve, or stop the reserve to continue with the older data"
             );
         }
         decision

@@ -78,7 +78,7 @@ pub(super) enum Objection {
     },
     /// A failure step would deliver a file whose run has not reached its guard.
     Unjudged,
-    /// The old site has quarantined the file, or a form of it, and this one had not.
+    /// The old cluster has quarantined the file, or a form of it, and this one had not.
     LateQuarantine,
     /// The fetched file may be another form of an earlier download, or incomplete.
     UncertainDownload,
@@ -226,11 +226,11 @@ impl Objection {
                 "{path} has failed before its guard: if this step pays it, an earlier or altered copy may be paid too"
             ),
             Self::LateTwin { file } => format!(
-                "{path} has the contents of transfer {file}, which was restored from the old site: \
+                "{path} has the contents of transfer {file}, which was restored from the old cluster: \
                  reject it if it is a repetition and that transfer was or will be delivered"
             ),
             Self::Listed { .. } => format!("{path} was released for other destinations"),
-            Self::LateQuarantine => format!("{path} comes from a file that the old site has quarantined"),
+            Self::LateQuarantine => format!("{path} comes from a file that the old cluster has quarantined"),
             Self::UnknownVersion => format!("{path} has waited so long that it might replace a later version"),
             Self::Refused => format!("{path} was rejected or replaced"),
             Self::RefusedArchive { archive } => {

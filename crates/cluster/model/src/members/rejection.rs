@@ -35,7 +35,7 @@ pub enum MemberRejection {
     WouldLoseQuorum { node: NodeId, up: u64, members: u64 },
     #[error("Cluster.mode is disabled, which allows only one node: set it to active first")]
     ClusterDisabled,
-    #[error("this site is closed, because it is being handed over to the reserve, node {reserve}")]
+    #[error("this cluster is closed, because it is being handed over to the reserve, node {reserve}")]
     HandedOver { reserve: NodeId },
     #[error("node {node} is not a reserve: 'flotilla reserve status' lists the reserves")]
     NotReserve { node: NodeId },

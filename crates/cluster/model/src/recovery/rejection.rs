@@ -9,7 +9,7 @@ use crate::EventId;
 pub enum RecoveryRejection {
     #[error(
         "this cluster has no record of continuing from these folders, or a later recovery has replaced it: name the folders of its \
-         old site, or save the files with --all --export; a planned switch leaves no late files"
+         old cluster, or save the files with --all --export; a planned switch leaves no late files"
     )]
     NotTheOldSite,
     #[error("its run, event {event}, was not restored")]

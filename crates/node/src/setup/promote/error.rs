@@ -24,11 +24,11 @@ pub enum PromoteError {
         "this reserve was removed from its cluster, so its data is out of date; 'flotilla recover' can still use it"
     )]
     Removed,
-    #[error("the cluster was already replaced by its reserve {address}: join that site with an empty folder")]
+    #[error("the cluster was already replaced by its reserve {address}: join the new cluster with an empty folder")]
     Replaced { address: String },
     #[error(
-        "the main site has not handed over to this reserve: start the reserve, run 'flotilla reserve hand-over' and wait until it ends; \
-         if the main site is lost, add --force"
+        "the main cluster has not handed over to this reserve: start the reserve, run 'flotilla reserve hand-over' and wait until it ends; \
+         if the main cluster is lost, add --force"
     )]
     NoHandOver,
     #[error(
@@ -39,26 +39,26 @@ pub enum PromoteError {
     #[error("the disk of {folder:?} is full: free at least {lacking_mib} MiB, and repeat the command")]
     NoSpace { folder: PathBuf, lacking_mib: u64 },
     #[error(
-        "the main site is closed, but this reserve has not confirmed the hand-over: start the reserve, and wait until 'flotilla reserve \
-         hand-over' ends; if the main site is lost, add --force"
+        "the main cluster is closed, but this reserve has not confirmed the hand-over: start the reserve, and wait until 'flotilla reserve \
+         hand-over' ends; if the main cluster is lost, add --force"
     )]
     Unconfirmed,
-    #[error("the old site has no file {name:?}: name it as ACCOUNT/PATH")]
+    #[error("the old cluster has no file {name:?}: name it as ACCOUNT/PATH")]
     NoSuchFile { name: String },
-    #[error("the main site is open again ({address}), so the hand-over no longer holds: repeat it")]
+    #[error("the main cluster is open again ({address}), so the hand-over no longer holds: repeat it")]
     Reopened { address: String },
     #[error(
-        "a primary of the old site answers (through {address}): switch without loss with 'flotilla reserve hand-over', or stop all \
-         nodes of the old site first"
+        "a primary of the old cluster answers (through {address}): switch without loss with 'flotilla reserve hand-over', or stop all \
+         nodes of the old cluster first"
     )]
     PrimaryAnswers { address: String },
     #[error(
-        "this folder is a copy of the reserve that runs at {address}, and its promotion would stop the main site: use 'flotilla reserve \
+        "this folder is a copy of the reserve that runs at {address}, and its promotion would stop the main cluster: use 'flotilla reserve \
          rehearse' for a test, or stop that reserve and promote it"
     )]
     CopyOfReserve { address: String },
     #[error(
-        "the node at {address} is running, but does not recognise this reserve: the old site may have changed its cluster secret, and \
+        "the node at {address} is running, but does not recognise this reserve: the old cluster may have changed its cluster secret, and \
          may have a primary; stop that node first"
     )]
     Unrecognised { address: String },
@@ -73,7 +73,7 @@ pub enum PromoteError {
     NoPromotion,
     #[error("{folder:?} does not belong to the cluster {cluster}, which the promotion replaced")]
     OtherCluster { folder: PathBuf, cluster: String },
-    #[error("{folder:?} and {other:?} belong to different clusters: name only the folders of the old site")]
+    #[error("{folder:?} and {other:?} belong to different clusters: name only the folders of the old cluster")]
     TwoClusters { folder: PathBuf, other: PathBuf },
     #[error(
         "{folder:?} is only one of its node's logs that may have late files: move it out of the data folder, and run the \

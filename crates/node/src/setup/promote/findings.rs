@@ -1,4 +1,4 @@
-//! The report of a promotion: what the new site lacks, and what waits for an operator.
+//! The report of a promotion: what the new cluster lacks, and what waits for an operator.
 
 use flotilla_actors::certificates::alias_in_force;
 use flotilla_api::from_ms;
@@ -19,7 +19,7 @@ pub struct PromotionFindings {
     pub cluster_name: String,
     pub former_cluster_id: String,
     pub is_forced: bool,
-    /// In a planned promotion, no primary has confirmed that the main site is still closed. The operator has to confirm it.
+    /// In a planned promotion, no primary has confirmed that the main cluster is still closed. The operator has to confirm it.
     pub is_closure_unchecked: bool,
     /// The last entry of the reserve's log.
     pub log_index: u64,
@@ -34,7 +34,7 @@ pub struct PromotionFindings {
     pub missing: Vec<MissingFile>,
     /// The contents that only an object store has. Their objects were not checked.
     pub only_in_object_stores: u64,
-    /// The events that wait for a person, now or when they reach a step that the old site may have run.
+    /// The events that wait for a person, now or when they reach a step that the old cluster may have run.
     pub held_events: u64,
     pub suspended_schedules: u64,
     pub counters: Vec<ContinuedCounter>,
@@ -46,7 +46,7 @@ pub struct PromotionFindings {
 }
 
 impl PromotionFindings {
-    /// Promotes the state in memory to find out what the new site would be like.
+    /// Promotes the state in memory to find out what the new cluster would be like.
     pub(super) fn of(data: &ReserveData, is_forced: bool, old_nodes: Vec<OldNodeStatus>) -> Result<Self, PromoteError> {
         let former = &data.replayed.state;
         let progress = data.folder.progress.as_ref();
@@ -64,7 +64,8 @@ impl PromotionFindings {
         }
         if is_closure_unchecked {
             warnings.push(
-                "no primary of the old site answers, so it was not checked that the site is still closed".to_owned(),
+                "no primary of the old cluster answers, so it was not checked that the cluster is still closed"
+                    .to_owned(),
             );
         }
         Ok(Self {
@@ -109,7 +110,7 @@ fn needs_operator(state: &State, event: &EventRecord) -> bool {
             .any(|step| recovery::waits_after_restore(state, event, step))
 }
 
-/// `state` is the new site's.
+/// `state` is the new cluster's.
 fn warnings(data: &ReserveData, state: &State) -> Vec<String> {
     let ReserveFolder { identity, pki, secrets, progress, .. } = &data.folder;
     let secrets: Vec<_> = secrets.all().cloned().collect();
@@ -135,7 +136,8 @@ fn warnings(data: &ReserveData, state: &State) -> Vec<String> {
     if state.members.is_tm_stopped(identity.node) {
         warnings.push("processing is stopped: start it with 'flotilla processing start --all'".to_owned());
     } else if former.members.values().filter(|one| one.is_full()).all(|one| one.stopped_tm.is_some()) {
-        let text = "processing was stopped on all nodes of the old site, but this node will process the waiting events";
+        let text =
+            "processing was stopped on all nodes of the old cluster, but this node will process the waiting events";
         warnings.push(text.to_owned());
     }
     warnings

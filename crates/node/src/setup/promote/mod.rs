@@ -1,4 +1,4 @@
-//! Makes a stopped reserve node the first node of a new main site, in its own folder.
+//! Makes a stopped reserve node the first node of a new main cluster, in its own folder.
 //!
 //! No contents are read or copied, so the time depends only on the size of the state. The promotion first examines everything and reports
 //! what would be lost; only then does it write.
@@ -6,12 +6,12 @@
 //! | file | subject |
 //! |---|---|
 //! | `reserve_data` | the state and the contents that the reserve has |
-//! | `verdict` | asks the old site, and decides whether the promotion is allowed |
+//! | `verdict` | asks the old cluster, and decides whether the promotion is allowed |
 //! | `room` | the disk space that the promotion needs |
 //! | `findings` | the report |
 //! | `switch` | replaces the log in a way that survives a crash |
 //! | `rehearsal` | an isolated copy of a running reserve |
-//! | `late_files` | the files that an old site has and the new one lacks |
+//! | `late_files` | the files that an old cluster has and the new one lacks |
 //! | `error` | the messages |
 
 mod error;

@@ -1,7 +1,7 @@
 //! Tries a promotion on a copy, while the reserve keeps following.
 //!
 //! The reserve's folder is only read, and no other system is contacted except the source of a root key. The copy is a cluster as `restore --stopped` makes it: it has
-//! files of its own, owns no objects and no Edges, and has no notice for the old site, even if somebody ends its isolation.
+//! files of its own, owns no objects and no Edges, and has no notice for the old cluster, even if somebody ends its isolation.
 
 use std::fs;
 use std::io;

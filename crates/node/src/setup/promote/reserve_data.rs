@@ -124,7 +124,7 @@ impl ReserveData {
         Ok(PromotedState { state, promotion, counters, report })
     }
 
-    /// `state` is the new site's.
+    /// `state` is the new cluster's.
     fn report(&self, state: &State, missing: &[MissingFile]) -> Result<RecoveryReport, PromoteError> {
         let secrets: Vec<_> = self.folder.secrets.all().cloned().collect();
         let mut report = report_of(state, &secrets)?;

@@ -1,4 +1,4 @@
-//! The disk space that a promotion needs. It may use the margin that the store keeps free, because a lost site cannot wait for a larger disk.
+//! The disk space that a promotion needs. It may use the margin that the store keeps free, because a lost cluster cannot wait for a larger disk.
 
 use std::io::{self, Write};
 use std::path::Path;
@@ -24,7 +24,7 @@ impl Write for ByteCounter {
     }
 }
 
-/// Fails if the promotion does not fit. Returns a warning if the new site would refuse uploads.
+/// Fails if the promotion does not fit. Returns a warning if the new cluster would refuse uploads.
 pub(super) fn check(data: &ReserveData) -> Result<Option<String>, PromoteError> {
     let state = &data.replayed.state;
     let dir = &data.folder.dir;
@@ -48,7 +48,7 @@ fn judge(folder: &Path, free_bytes: u64, needed_bytes: u64) -> Result<Option<Str
     let for_uploads = lacking_mib(needed_bytes + FilesStatus::KEPT_FREE_BYTES);
     Ok((for_uploads > 0).then(|| {
         format!(
-            "the disk of {folder:?} is nearly full: free at least {for_uploads} MiB, or the new site may refuse uploads"
+            "the disk of {folder:?} is nearly full: free at least {for_uploads} MiB, or the new cluster may refuse uploads"
         )
     }))
 }

@@ -48,7 +48,7 @@ pub(crate) fn finish_promotion(dir: &DataDir) -> Result<(), DataDirError> {
         return Ok(());
     };
     replace_log(&raft).map_err(wrong)?;
-    // The commands on this host must not fall back to the nodes of the old site.
+    // The commands on this host must not fall back to the nodes of the old cluster.
     dir.remove(&dir.addresses_file())?;
     dir.remove(&dir.reserve_progress())?;
     dir.write_json(&dir.identity_file(), &identity)?;

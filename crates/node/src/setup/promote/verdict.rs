@@ -1,4 +1,4 @@
-//! Asks the nodes of the old site for their state, and decides whether the reserve may be promoted.
+//! Asks the nodes of the old cluster for their state, and decides whether the reserve may be promoted.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::succession::{Proofs, ask};
 /// Generous, because a primary that is only slow must not count as lost.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A member of the old site, and its answer.
+/// A member of the old cluster, and its answer.
 #[derive(Clone, Debug, Serialize)]
 pub struct OldNodeStatus {
     pub node: NodeId,
@@ -30,12 +30,12 @@ pub struct OldNodeStatus {
 pub enum OldNodeState {
     /// The node is stopped or cut off. The reserve cannot tell which.
     Silent,
-    /// A node answers, but does not accept the reserve's proof. Its site may have changed the secret, and may have a primary.
+    /// A node answers, but does not accept the reserve's proof. Its cluster may have changed the secret, and may have a primary.
     Refusing,
     WithoutPrimary,
-    /// The node is the primary or follows one, and a hand-over has closed the site.
+    /// The node is the primary or follows one, and a hand-over has closed the cluster.
     Closed,
-    /// The node is the primary or follows one, and the site accepts changes.
+    /// The node is the primary or follows one, and the cluster accepts changes.
     Open,
 }
 
@@ -60,13 +60,13 @@ fn judge(
     if missing_files > 0 {
         return Err(PromoteError::Incomplete { files: missing_files });
     }
-    // The main site opens without the reserve's consent if an operator removes the stopped reserve.
+    // The main cluster opens without the reserve's consent if an operator removes the stopped reserve.
     let reopened = address_of(&[OldNodeState::Open]).map(|address| PromoteError::Reopened { address });
     reopened.or(refusal.filter(|_| address_of(&[OldNodeState::Closed]).is_none())).map_or(Ok(()), Err)
 }
 
 impl ReserveData {
-    /// Returns the answers of the old site if the promotion is allowed.
+    /// Returns the answers of the old cluster if the promotion is allowed.
     pub(super) async fn check_allowed(&self, is_forced: bool) -> Result<Vec<OldNodeStatus>, PromoteError> {
         let identity = &self.folder.identity;
         let dialler = addresses::dialler(&self.folder.dir);
@@ -119,11 +119,11 @@ mod tests {
             (false, false, 0, &[Silent], Some("has not handed over")),
             (false, false, 0, &[Closed], Some("has not confirmed the hand-over")),
             (true, false, 2, &[Silent, WithoutPrimary], None),
-            (true, false, 0, &[Silent, Open], Some("a primary of the old site answers")),
+            (true, false, 0, &[Silent, Open], Some("a primary of the old cluster answers")),
             (true, false, 0, &[Silent, Refusing], Some("does not recognise")),
             (false, true, 0, &[Silent, Refusing], Some("does not recognise")),
             (false, true, 0, &[Closed, Refusing], None),
-            (true, true, 0, &[Closed], Some("a primary of the old site answers")),
+            (true, true, 0, &[Closed], Some("a primary of the old cluster answers")),
         ] {
             let status = |state: &OldNodeState| OldNodeStatus {
                 node: NodeId(1),

@@ -72,7 +72,7 @@ async fn cancel(client: &Client, patience: Duration, format: Format) -> Result<(
         }
         Some(SiteHandOver { to, phase: SiteHandOverPhase::Cancelling, .. }) => format!(
             "this cluster stays closed until the reserve, node {to}, confirms that it has not been promoted: start the reserve; if you are \
-             certain that it was not promoted and never will be, 'flotilla node remove {to}' opens this site"
+             certain that it was not promoted and never will be, 'flotilla node remove {to}' opens this cluster"
         ),
         Some(_) => "the hand-over was started again in the meantime, so this cluster stays closed".to_owned(),
     };
@@ -130,7 +130,7 @@ fn next_steps(status: &ReserveStatus, row: &SiteHandOver) -> String {
          1. Stop the node.\n  \
          2. flotilla reserve promote\n  \
          3. Start the node, and point the partners' address to it.\n\n\
-         To open this site again instead: flotilla reserve hand-over --cancel",
+         To open this cluster again instead: flotilla reserve hand-over --cancel",
         row.to
     )
 }

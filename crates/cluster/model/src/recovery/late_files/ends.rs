@@ -1,4 +1,4 @@
-//! How the old site has ended an event that is still open at the new site.
+//! How the old cluster has ended an event that is still open in the new cluster.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ use crate::routes::passing_steps;
 use crate::state::State;
 use crate::transfers::{self, Transfer, TransferState};
 
-const END_UNKNOWN: &str = "the run has ended at the old site, whose records no longer show how: \
+const END_UNKNOWN: &str = "the run has ended in the old cluster, whose records no longer show how: \
     ask the receiver before sending the file again";
 
 fn delivers(event: &EventRecord) -> bool {
@@ -34,7 +34,7 @@ impl Sites<'_> {
         let end = noted.unwrap_or(if failure.is_some() { EventEnd::Discarded } else { EventEnd::Completed });
         if end == EventEnd::Completed {
             let effect = LateEffect::EndRun { event: new.id, end, failure };
-            // The old site has recorded the deliveries that are still in flight here.
+            // The old cluster has recorded the deliveries that are still in flight here.
             return Ok(self.flights_effect(new.id)?.into_iter().chain([effect]).collect());
         }
 
@@ -56,7 +56,7 @@ impl Sites<'_> {
         Ok(effects)
     }
 
-    /// Whether the old site has given up this delivery to start its run again, and has not yet started another one. The new site's
+    /// Whether the old cluster has given up this delivery to start its run again, and has not yet started another one. The new cluster's
     /// run is kept, and would end with the delivery.
     fn is_owed_after_restart(&self, delivery: &EventRecord) -> bool {
         let run = delivery.delivery().and_then(|origin| origin.run);
@@ -88,7 +88,7 @@ impl Sites<'_> {
         schedule.last_run.as_ref().filter(|run| run.event == new.id)?.end
     }
 
-    /// The event's files that have had a row at both sites.
+    /// The event's files that have had a row in both clusters.
     fn inherited_files(&self, new: &EventRecord) -> BTreeSet<TransferId> {
         let row_of_run = self.new.runs.run_notes(new.id).and_then(|notes| notes.row);
         let mut files = transfers_of_run(self.new, new);
@@ -96,13 +96,13 @@ impl Sites<'_> {
         files
     }
 
-    /// The old site's row of the event's own file. A file that was only checked may wait outside the log.
+    /// The old cluster's row of the event's own file. A file that was only checked may wait outside the log.
     fn own_row(&self, new: &EventRecord) -> Option<&Transfer> {
         let file = new.file()?.transfer;
         if delivers(new) { self.old.state.transfers.get(&file) } else { self.old.state.transfer(file) }
     }
 
-    /// The old site's row of a selected file, if it can show the event's end. A row that was rebuilt from the archive lists no
+    /// The old cluster's row of a selected file, if it can show the event's end. A row that was rebuilt from the archive lists no
     /// replicas, and no earlier failures.
     fn row_with_end(&self, file: &TransferId, new: &EventRecord) -> Option<&Transfer> {
         let old = &self.old.state;
@@ -137,7 +137,7 @@ impl Sites<'_> {
         failure.filter(|_| self.noted_end(new) != Some(EventEnd::Completed))
     }
 
-    /// Whether the old site's records no longer show what the event has done with one of its files.
+    /// Whether the old cluster's records no longer show what the event has done with one of its files.
     fn is_end_unknown(&self, new: &EventRecord) -> bool {
         let old = &self.old.state;
         let files = self.inherited_files(new);
@@ -156,7 +156,7 @@ impl Sites<'_> {
         files.iter().any(|file| (are_rows_stale || self.row_with_end(file, new).is_none()) && !is_proven(file))
     }
 
-    /// The selected files that the old site had finished when it gave the event up.
+    /// The selected files that the old cluster had finished when it gave the event up.
     fn finished_files(&self, new: &EventRecord) -> BTreeSet<TransferId> {
         let old = &self.old.state;
         let are_rows_stale = transfers::has_waiting_notes(old);

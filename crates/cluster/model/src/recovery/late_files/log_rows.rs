@@ -16,13 +16,13 @@ impl Planner<'_> {
 
         let mut parts = vec![format!("not continued: sent again as transfer {again}")];
         if old.may_have_delivered(old_row.id) {
-            parts.push("the old site may have delivered it".to_owned());
+            parts.push("the old cluster may have delivered it".to_owned());
             parts.extend(old_row.failure.clone());
         }
         (TransferState::FailedSubtransmission, Some(parts.join("; ")))
     }
 
-    /// The row for the transfer log; `None` if the new site's row has everything.
+    /// The row for the transfer log; `None` if the new cluster's row has everything.
     pub(super) fn log(
         &self,
         old_row: &Transfer,
@@ -96,7 +96,7 @@ impl Planner<'_> {
     }
 }
 
-/// Adds the old site's reports and names to the new site's row. If the transfer `is_continued`, its name and state are the old site's too.
+/// Adds the old cluster's reports and names to the new cluster's row. If the transfer `is_continued`, its name and state are the old cluster's too.
 fn merged(new_row: &Transfer, old_row: &Transfer, is_continued: bool) -> Transfer {
     let mut row = new_row.clone();
     if is_continued {
@@ -107,7 +107,7 @@ fn merged(new_row: &Transfer, old_row: &Transfer, is_continued: bool) -> Transfe
     old_row.holds().iter().for_each(|hold| row.note_hold(hold));
     old_row.receivers().iter().for_each(|receiver| row.add_receiver(receiver));
     row.add_late_members(old_row);
-    // The new site's row may have dropped the oldest reports.
+    // The new cluster's row may have dropped the oldest reports.
     let is_full = new_row.steps.len() >= Transfer::STEPS_MAX;
     let oldest_ms = new_row.steps.first().filter(|_| is_full).map_or(0, |report| report.started_ms);
     row.steps.extend(
@@ -132,7 +132,7 @@ fn merged(new_row: &Transfer, old_row: &Transfer, is_continued: bool) -> Transfe
         notes.names.retain(|own| !is_open(own) || names.iter().all(|name| delivery(name) != delivery(own)))
     });
     row.add_names(&names, NameBound::OF_STEPS);
-    // A run of the old site has taken a file that still waits here.
+    // A run of the old cluster has taken a file that still waits here.
     let is_waiting = row.awaited_run().is_some() || matches!(row.mark(), Some(Undelivered::NoRoute { .. }));
     if is_waiting && old_row.mark().is_none() && old_row.path == row.path && row != *new_row {
         row.set_mark(None);

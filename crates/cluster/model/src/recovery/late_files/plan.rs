@@ -19,12 +19,12 @@ use crate::recovery::lineage;
 use crate::state::State;
 use crate::table::row_digest;
 
-/// Everything in which the old site was ahead of its reserve, in the order in which the changes must be made.
+/// Everything in which the old cluster was ahead of its reserve, in the order in which the changes must be made.
 pub struct LatePlan {
     pub items: Vec<LateItem>,
-    /// The contents that the new site lists without a copy, and that the old site has.
+    /// The contents that the new cluster lists without a copy, and that the old cluster has.
     pub unavailable: Vec<BlobId>,
-    /// The new site's guards and gate have all that the old site's knew.
+    /// The new cluster's guards and gate have all that the old cluster's knew.
     pub has_whole_memory: bool,
 }
 
@@ -57,7 +57,7 @@ pub(super) struct Planner<'a> {
 }
 
 impl LatePlan {
-    /// With `keeps_both`, a file whose name the new site has given to another file gets a number. Otherwise it is omitted.
+    /// With `keeps_both`, a file whose name the new cluster has given to another file gets a number. Otherwise it is omitted.
     pub fn of(old: &OldSiteState, new: &State, keeps_both: bool) -> Result<Self, Rejection> {
         let parting = Parting::of(new, lineage(&old.state))?;
         if parting.may_hide_deliveries() && old.is_complete {
@@ -125,7 +125,7 @@ impl Planner<'_> {
         let verdict = match self.sites.new.recovery.late.restored.get(&key) {
             Some(record) if record.source == source => LateVerdict::Done(record.clone()),
             Some(_) => LateVerdict::Omitted(
-                "an earlier restore read another log of the old site, which ended elsewhere: compare both sites by hand".to_owned(),
+                "an earlier restore read another log of the old cluster, which ended elsewhere: compare both clusters by hand".to_owned(),
             ),
             None => match draft().and_then(|draft| self.sites.check_receivers(&draft.0).map(|()| draft)) {
                 Ok((effects, remarks)) if effects.is_empty() && remarks.is_empty() => return None,

@@ -1,4 +1,4 @@
-//! Merges the events of both sites. The site that has come further decides where a run continues.
+//! Merges the events of both clusters. The one that has come further decides where a run continues.
 
 use std::collections::BTreeSet;
 
@@ -19,11 +19,11 @@ use crate::transfers::{Transfer, Undelivered};
 
 /// The fate of an event in the merge.
 pub(super) enum RunMerge<'a> {
-    /// The old site's run is added, or replaces that of the new site.
+    /// The old cluster's run is added, or replaces that of the new cluster.
     Take(&'a EventRecord),
-    /// The old site has finished the event.
+    /// The old cluster has finished the event.
     End(&'a EventRecord),
-    /// The new site's run continues.
+    /// The new cluster's run continues.
     Keep { old: &'a EventRecord, new: &'a EventRecord },
 }
 
@@ -57,18 +57,18 @@ impl<'a> Sites<'a> {
         Some(if keeps { RunMerge::Keep { old, new } } else { RunMerge::Take(old) })
     }
 
-    /// Whether the old site's run waits for a delivery that the new site has ended. Nothing would wake that run here.
+    /// Whether the old cluster's run waits for a delivery that the new cluster has ended. Nothing would wake that run here.
     fn awaits_ended_delivery(&self, old: &EventRecord) -> bool {
         let has_ended = |id: &EventId| !self.is_late_event(*id) && !self.new.queue.events().contains(id);
         self.old.state.runs.awaited_deliveries(old).iter().any(has_ended)
     }
 
-    /// Whether the run waits for a delivery that the new site has started. The old site's run would not learn of its end or failure.
+    /// Whether the run waits for a delivery that the new cluster has started. The old cluster's run would not learn of its end or failure.
     fn awaits_own_delivery(&self, new: &EventRecord) -> bool {
         self.new.runs.awaited_deliveries(new).iter().any(|id| self.is_own_event(*id))
     }
 
-    /// Whether the event is a late delivery of a step that the new site has finished or given up without it.
+    /// Whether the event is a late delivery of a step that the new cluster has finished or given up without it.
     fn is_left_behind(&self, old: &EventRecord) -> bool {
         let run = self.new.queue.events().get(&old.run_id());
         self.is_late_event(old.id)
@@ -84,7 +84,7 @@ impl<'a> Sites<'a> {
             || crate::outcomes::is_closing_mail(event)
     }
 
-    /// The names of the files that a run of the new site works on, if the old site's run takes its place.
+    /// The names of the files that a run of the new cluster works on, if the old cluster's run takes its place.
     pub(super) fn names_of_replaced_run(&self, id: EventId) -> Vec<(AccountName, FilePath)> {
         let is_replaced = matches!(self.merge_of(id), Some(RunMerge::Take(_) | RunMerge::End(_)));
         let files = self.new.runs.files().get(&id).filter(|_| is_replaced).into_iter().flatten();
@@ -113,7 +113,7 @@ impl<'a> Sites<'a> {
         })
     }
 
-    /// Adds the doubt about files that the new site has received again, or has worked on in a run of its own.
+    /// Adds the doubt about files that the new cluster has received again, or has worked on in a run of its own.
     fn progress_with_new_site(&self, old: &EventRecord) -> OldProgress {
         let mut progress = self.old.progress_of(old);
         let is_contested = |id: TransferId| {
@@ -130,7 +130,7 @@ impl<'a> Sites<'a> {
         progress
     }
 
-    /// Whether the old site's gate could have held the run because of that site's own recovery. The new site's gate leaves the
+    /// Whether the old cluster's gate could have held the run because of that cluster's own recovery. The new cluster's gate leaves the
     /// unsafe steps of a former cluster's runs to their doubts.
     fn has_earlier_doubt(&self, old: &EventRecord) -> bool {
         let state = &self.old.state;
@@ -140,7 +140,7 @@ impl<'a> Sites<'a> {
             || transfers_of_run(state, old).into_iter().any(|file| period.had_file(file))
     }
 
-    /// The unfinished runs that the new site has started for a transfer's files.
+    /// The unfinished runs that the new cluster has started for a transfer's files.
     pub(super) fn own_runs_of(&self, transfer: TransferId) -> impl Iterator<Item = &'a EventRecord> {
         let own = self.new_runs.get(transfer).iter().filter(|id| self.is_own_event(**id));
         own.filter_map(|id| self.new.queue.events().get(id))
@@ -154,12 +154,12 @@ impl<'a> Sites<'a> {
             // The restored run has the hold, and so waits for its decision again.
             _ if self.old.state.runs.hold(old.id).is_some() => RunStart::Ready,
             EventState::Dead { reason, .. } => RunStart::Dead { reason: reason.clone() },
-            EventState::OutcomeUnknown { reason, .. } => unknown(&format!("at the old site: {reason}")),
+            EventState::OutcomeUnknown { reason, .. } => unknown(&format!("in the old cluster: {reason}")),
             _ if self.old.state.runs.has_started_deliveries(old.id, progress.step) => RunStart::Ready,
             _ if has_files && progress.doubts.contains(&progress.step) => {
                 unknown(&self.reason_for_doubt(old, progress.step))
             }
-            // The run has no place in a line of the new site.
+            // The run has no place in a line of the new cluster.
             EventState::Waiting { .. } if old.awaited_site().is_some() => RunStart::Ready,
             EventState::Waiting { not_before_ms } => RunStart::Waiting { not_before_ms: *not_before_ms },
             _ => RunStart::Ready,
@@ -174,19 +174,19 @@ impl<'a> Sites<'a> {
         }
         if !self.old.progress_of(old).doubts.contains(&step) {
             if self.has_earlier_doubt(old) {
-                return "the file or a twin may have been delivered before the old site's own recovery".to_owned();
+                return "the file or a twin may have been delivered before the old cluster's own recovery".to_owned();
             }
-            return "the new site has also received or selected a file of this run, and may have delivered it"
+            return "the new cluster has also received or selected a file of this run, and may have delivered it"
                 .to_owned();
         }
         let known = self.old.state.runs.deliveries(old.id, step);
         let files = self.old.state.runs.work_files(old);
         let first = known.in_doubt().next().and_then(|position| files.get(position as usize));
         let about = first.map(|one| format!("; outcome unknown: {}", one.file.path)).unwrap_or_default();
-        format!("the old site was lost while it carried out the step{about}")
+        format!("the old cluster was lost while it carried out the step{about}")
     }
 
-    /// Whether the old site has completed the file's run without a delivery, and that run is still open here.
+    /// Whether the old cluster has completed the file's run without a delivery, and that run is still open here.
     pub(super) fn has_ended_undelivered(&self, old_row: &Transfer) -> bool {
         use Undelivered::{ConditionsNotMet, DeliverySkipped, NothingLeft, Outdated};
         matches!(old_row.mark(), Some(ConditionsNotMet | DeliverySkipped(_) | NothingLeft | Outdated))
@@ -195,7 +195,7 @@ impl<'a> Sites<'a> {
             && !self.is_delivered_at_new(old_row.id)
     }
 
-    /// The steps that the old site has reached wait for an operator. The promotion's doubt about the others ends.
+    /// The steps that the old cluster has reached wait for an operator. The promotion's doubt about the others ends.
     fn doubts_of_kept(&self, old: &EventRecord, new: &EventRecord) -> Vec<LateEffect> {
         let progress = self.old.progress_of(old);
         let runs = &self.old.state.runs;

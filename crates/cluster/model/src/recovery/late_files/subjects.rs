@@ -1,4 +1,4 @@
-//! The fate of each subject of the old site's state, and the report's lines about those that the plan does not merge.
+//! The fate of each subject of the old cluster's state, and the report's lines about those that the plan does not merge.
 
 use super::old_site::OldSiteState;
 use super::tables::LateKey;
@@ -6,7 +6,7 @@ use crate::recovery::{Effect, RecoveryReport};
 use crate::state::State;
 
 impl OldSiteState {
-    /// The transfers without a row that the old site may itself have restored after the sites parted. Their numbers and times look early.
+    /// The transfers without a row that the old cluster may itself have restored after the sites parted. Their numbers and times look early.
     fn unlogged_restores(&self) -> usize {
         let audit = &self.state.audit;
         let left_ms = self.promotion.left_ms;
@@ -30,12 +30,12 @@ impl OldSiteState {
             guards: _, gate: _,
             // `holders` restores or names the contents of these.
             archive: _, uploads: _, grants,
-            // The new site derives these from the restored transfers.
+            // The new cluster derives these from the restored transfers.
             tracking: _, expectations: _,
             // Administrators change these, and the audit log counts their changes.
             audit, parameters: _, partners: _, administrators: _, approvals: _, configuration: _, routes: _,
             integrations: _, reviews: _, migration: _, trust: _,
-            // These belong to the old site's nodes and log.
+            // These belong to the old cluster's nodes and log.
             header: _, members: _, encryption: _, recovery: _, backlog: _, limits: _, is_repaired: _,
             bypasses_gate: _,
         } = &self.state;
@@ -44,14 +44,14 @@ impl OldSiteState {
             Effect::Lost,
             "late-twice",
             self.unlogged_restores(),
-            "transfers that the old site had itself restored and no longer records, so this report may be incomplete",
-            "save the old site's files with --all --export, and compare them with the report of that restore",
+            "transfers that the old cluster had itself restored and no longer records, so this report may be incomplete",
+            "save the old cluster's files with --all --export, and compare them with the report of that restore",
         );
         report.add(
             Effect::Cancelled,
             "late-changes",
             audit.values().filter(|row| row.at_ms > left_ms && !row.changes.is_empty()).count(),
-            "changes by administrators that only the old site has",
+            "changes by administrators that only the old cluster has",
             "read them in the audit log of a copy ('flotilla recover --stopped'), and repeat those that still matter",
         );
         report.add(
@@ -61,7 +61,7 @@ impl OldSiteState {
                 .values()
                 .filter(|row| row.created_ms > left_ms && row.end.is_none() && !row.keeps_contents())
                 .count(),
-            "invitations, password resets and links by people that only the old site has",
+            "invitations, password resets and links by people that only the old cluster has",
             "send them again",
         );
     }

@@ -1,4 +1,4 @@
-//! Reads contents in clear from the folders of the old site.
+//! Reads contents in clear from the folders of the old cluster.
 
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, Cursor, Read, Write};
@@ -28,7 +28,7 @@ fn create_private(folder: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(folder)
 }
 
-/// The contents in the folders of the old site, and the keys for them. All calls block.
+/// The contents in the folders of the old cluster, and the keys for them. All calls block.
 pub(super) struct OldContents {
     state: Arc<State>,
     stores: Vec<ReadOnlyStore>,
@@ -78,7 +78,7 @@ impl OldContents {
 
     fn stored(&self, contents: BlobId) -> anyhow::Result<Box<dyn Read>> {
         let blob = self.state.contents.blob_of(contents);
-        let row = self.state.contents.get(&blob).context("the old site has no contents for this file")?;
+        let row = self.state.contents.get(&blob).context("the old cluster has no contents for this file")?;
         let digest = BlobDigest::of(row);
         for store in &self.stores {
             if let FoundCopy::Sound(copy) = store.find(blob, digest)? {

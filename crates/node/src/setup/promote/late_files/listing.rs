@@ -1,4 +1,4 @@
-//! Lists and exports the late files. This needs no connection to the new site.
+//! Lists and exports the late files. This needs no connection to the new cluster.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -15,12 +15,12 @@ use crate::setup::promote::blocking;
 
 #[derive(Clone, Debug)]
 pub struct LateFilesOptions {
-    /// The data folders of stopped nodes of the old site.
+    /// The data folders of stopped nodes of the old cluster.
     pub folders: Vec<PathBuf>,
     /// The promoted node's `promotion.json`, for folders whose nodes have received no notice.
     pub promotion_file: Option<PathBuf>,
     pub export_to: Option<PathBuf>,
-    /// List all files that the old site stores, and not only the late ones.
+    /// List all files that the old cluster stores, and not only the late ones.
     pub lists_all: bool,
     /// If not empty, list exactly these files, late or not. Each is named `ACCOUNT/PATH`.
     pub names: Vec<String>,
@@ -33,20 +33,20 @@ pub struct LateFiles {
     pub log_time: String,
     /// The time of the last entry that the reserve had; empty without a promotion.
     pub reserve_time: String,
-    /// The number of full members of the old site whose folders were not read.
+    /// The number of full members of the old cluster whose folders were not read.
     pub unread_nodes: usize,
     pub items: Vec<LateFile>,
 }
 
-/// Why the new site may lack a file.
+/// Why the new cluster may lack a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Lateness {
     /// The file arrived after the reserve's last entry.
     Unknown,
-    /// The new site lists the file, but lacks the contents of some files of this age.
+    /// The new cluster lists the file, but lacks the contents of some files of this age.
     MaybeUnavailable,
-    /// The reserve had the file, but the old site has since renamed or processed it.
+    /// The reserve had the file, but the old cluster has since renamed or processed it.
     Changed,
     /// The file is not late: the reserve had it. It is listed only on request.
     Received,
@@ -61,11 +61,11 @@ pub struct LateFile {
     pub arrived_at: String,
     pub reason: Lateness,
     pub transfer: TransferId,
-    /// How far the old site has processed the file, if its transfer log has the row.
+    /// How far the old cluster has processed the file, if its transfer log has the row.
     pub state: Option<&'static str>,
     /// Whether the file is still in its account. Otherwise it was deleted, replaced or taken by a route.
     pub is_in_account: bool,
-    /// Whether the old site still has the contents. A file without them cannot be exported.
+    /// Whether the old cluster still has the contents. A file without them cannot be exported.
     pub has_contents: bool,
     /// A quarantined file is not exported.
     pub is_quarantined: bool,

@@ -1,4 +1,4 @@
-//! The files that an old site acknowledged and its promoted reserve may lack. The old folders only gain a note.
+//! The files that an old cluster acknowledged and its promoted reserve may lack. The old folders only gain a note.
 //!
 //! | file | subject |
 //! |---|---|
@@ -6,8 +6,8 @@
 //! | `listing` | the late files and their deliveries |
 //! | `contents` | their bytes, and the export |
 //! | `receivers` | the note of the clusters that have received them |
-//! | `records` | their transfers, if these have left the old site's log |
-//! | `restore`, `report` | brings them back to the new site, and says what became of each |
+//! | `records` | their transfers, if these have left the old cluster's log |
+//! | `restore`, `report` | brings them back to the new cluster, and says what became of each |
 
 mod contents;
 mod listing;
@@ -33,7 +33,7 @@ pub use listing::{LateFile, LateFiles, LateFilesOptions, Lateness, late_files};
 pub use report::{RestoreResult, RestoredItem, RestoredLateFiles};
 pub use restore::{LateRestoreError, restore_late_files};
 
-/// The folders of an old site. Their nodes cannot start while this value exists.
+/// The folders of an old cluster. Their nodes cannot start while this value exists.
 struct OldFolders {
     dirs: Vec<DataDir>,
     /// See [`LateSources`].

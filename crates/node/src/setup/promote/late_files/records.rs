@@ -1,4 +1,4 @@
-//! Finds the transfers that arrived, ended, were sent or were restored late and have left the old site's log, so that they are restored with their files.
+//! Finds the transfers that arrived, ended, were sent or were restored late and have left the old cluster's log, so that they are restored with their files.
 
 use flotilla_history::segment::{MemoryStore, SegmentReader};
 use flotilla_model::{Promotion, Record, Segment, State, Stream};
@@ -15,7 +15,7 @@ fn records_of(folders: &OldFolders, contents: &OldContents, segment: &Segment) -
     Ok(reader.into_records(&store, &folders.state).collect::<Result<_, _>>()?)
 }
 
-/// The old site's state, with these transfers in its log again. A segment that cannot be read must not stop the restore of the files, and
+/// The old cluster's state, with these transfers in its log again. A segment that cannot be read must not stop the restore of the files, and
 /// the report says that the log lacks transfers. This call blocks.
 pub(super) fn with_late_transfers(folders: &OldFolders, promotion: &Promotion) -> State {
     let mut state = folders.state.clone();
@@ -38,7 +38,7 @@ pub(super) fn with_late_transfers(folders: &OldFolders, promotion: &Promotion) -
             match records_of(folders, &contents, segment) {
                 Ok(records) => records.iter().for_each(&mut recall),
                 Err(error) => {
-                    tracing::warn!(segment = %segment.contents, %error, "a segment of the old site cannot be read")
+                    tracing::warn!(segment = %segment.contents, %error, "a segment of the old cluster cannot be read")
                 }
             }
         }

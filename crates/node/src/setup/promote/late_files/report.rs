@@ -11,7 +11,7 @@ use flotilla_model::{
 };
 use serde::Serialize;
 
-const UNLOGGED: &str = "it had left the old site's transfer log, so ask whether either site has delivered it";
+const UNLOGGED: &str = "it had left the old cluster's transfer log, so ask whether either cluster has delivered it";
 
 #[derive(Clone, Debug, Serialize)]
 pub struct RestoredLateFiles {
@@ -20,15 +20,15 @@ pub struct RestoredLateFiles {
     pub log_time: String,
     /// The time of the last entry that the reserve had.
     pub reserve_time: String,
-    /// The number of full members of the old site whose folders were not read. If there are any, every open delivery is held.
+    /// The number of full members of the old cluster whose folders were not read. If there are any, every open delivery is held.
     pub unread_nodes: usize,
     /// The log ends before the reserve's, so only contents were restored.
     pub is_log_behind: bool,
-    /// The new site's transfer log no longer reaches back to the promotion, so every open delivery is held.
+    /// The new cluster's transfer log no longer reaches back to the promotion, so every open delivery is held.
     pub has_dropped_transfers: bool,
-    /// The old site's transfer log has dropped late transfers, so their deliveries are unknown.
+    /// The old cluster's transfer log has dropped late transfers, so their deliveries are unknown.
     pub lacks_late_transfers: bool,
-    /// The new site has itself been recovered since, so every open delivery is held.
+    /// The new cluster has itself been recovered since, so every open delivery is held.
     pub has_later_recovery: bool,
     /// The same folders were restored into another cluster, so every open delivery is held.
     pub has_other_receiver: bool,
@@ -36,16 +36,16 @@ pub struct RestoredLateFiles {
     pub has_only_copies: bool,
     /// Open deliveries continue, although the folders cannot know of a restore from another copy of them.
     pub assumes_no_other_restore: bool,
-    /// The guards have all of the old site's memory back, and still hold files for the lack of it.
+    /// The guards have all of the old cluster's memory back, and still hold files for the lack of it.
     pub can_trust_guards: bool,
-    /// The expected downloads from the old site, which meet no deadline, each as "ACCOUNT/PATH at TIME".
+    /// The expected downloads from the old cluster, which meet no deadline, each as "ACCOUNT/PATH at TIME".
     pub uncounted_downloads: Vec<String>,
     pub items: Vec<RestoredItem>,
     pub recovery: RecoveryReport,
 }
 
 impl RestoredLateFiles {
-    /// Adds the open items and the gaps of the old site's log to the shared report.
+    /// Adds the open items and the gaps of the old cluster's log to the shared report.
     pub(super) fn with_losses(mut self) -> Self {
         let count = |result: RestoreResult| self.items.iter().filter(|item| item.result == result).count();
         let lost = count(RestoreResult::NotRestored);
@@ -72,7 +72,7 @@ pub enum RestoreResult {
     AlreadyRestored,
     /// The item is restored, and one of its steps waits for an operator.
     Held,
-    /// The new site has received the file itself.
+    /// The new cluster has received the file itself.
     SentAgain,
     /// An operator has to look at something that no event holds.
     Check,
@@ -89,7 +89,7 @@ pub struct RestoredItem {
     pub event: Option<EventId>,
     pub result: RestoreResult,
     pub detail: String,
-    /// The deliveries at the old site.
+    /// The deliveries in the old cluster.
     pub deliveries: Vec<LateDelivery>,
 }
 
@@ -115,53 +115,55 @@ fn in_words(remark: LateRemark) -> (Option<RestoreResult>, String) {
     let check = |text: &str| (Some(RestoreResult::Check), text.to_owned());
     match remark {
         LateRemark::SentAgain(TransferId(0)) => {
-            (Some(RestoreResult::SentAgain), "the new site has fetched it too".to_owned())
+            (Some(RestoreResult::SentAgain), "the new cluster has fetched it too".to_owned())
         }
-        LateRemark::SentAgain(id) => (Some(RestoreResult::SentAgain), format!("the new site has it as transfer {id}")),
+        LateRemark::SentAgain(id) => {
+            (Some(RestoreResult::SentAgain), format!("the new cluster has it as transfer {id}"))
+        }
         LateRemark::Numbered => (None, "its name was taken, so it has a number".to_owned()),
         LateRemark::DeliveredAtBothSites => {
-            check("the new site has delivered it too, so the receiver may have it twice")
+            check("the new cluster has delivered it too, so the receiver may have it twice")
         }
         LateRemark::DownloadedAtBothSites => {
-            check("it was downloaded from both sites, so ask the partner whether it was processed twice")
+            check("it was downloaded from both clusters, so ask the partner whether it was processed twice")
         }
         LateRemark::CopyNotHeld => {
-            check("the old site may have delivered it, so keep schedules from sending the new site's copy")
+            check("the old cluster may have delivered it, so keep schedules from sending the new cluster's copy")
         }
         LateRemark::ChangedAtBothSites => {
-            check("both sites have renamed or deleted it; it stays as the new site has it")
+            check("both clusters have renamed or deleted it; it stays as the new cluster has it")
         }
         LateRemark::MayHaveBeenSelected => {
             check("a schedule may have sent it after the end of this log, so the account's schedules are suspended")
         }
         LateRemark::ProcessedAtBothSites => {
-            check("both sites have processed it under different names, so keep one of the results in its transfer")
+            check("both clusters have processed it under different names, so keep one of the results in its transfer")
         }
-        LateRemark::DeliverySkipped => {
-            check("an operator has skipped a delivery that the old site had not begun: export the file and deliver it")
-        }
+        LateRemark::DeliverySkipped => check(
+            "an operator has skipped a delivery that the old cluster had not begun: export the file and deliver it",
+        ),
         LateRemark::JudgedAtBothSites => check(
-            "a guard of the new site has judged a file with the same contents, name, id or number: compare the two",
+            "a guard of the new cluster has judged a file with the same contents, name, id or number: compare the two",
         ),
         LateRemark::DeliveryUnlogged => {
-            check("both sites may have sent it after it had left the transfer log, so ask the receiver")
+            check("both clusters may have sent it after it had left the transfer log, so ask the receiver")
         }
         LateRemark::EndUnknown => check(
-            "the old site's records no longer show how the run has ended, so ask the receiver before sending again",
+            "the old cluster's records no longer show how the run has ended, so ask the receiver before sending again",
         ),
-        LateRemark::QuarantinedAtOldSite => {
-            check("the new site may have passed it on before the quarantine: see its deliveries; further ones are held")
-        }
-        LateRemark::SameBytes => {
-            check("the new site has received the same bytes under another name, so let only one of them be delivered")
-        }
+        LateRemark::QuarantinedAtOldSite => check(
+            "the new cluster may have passed it on before the quarantine: see its deliveries; further ones are held",
+        ),
+        LateRemark::SameBytes => check(
+            "the new cluster has received the same bytes under another name, so let only one of them be delivered",
+        ),
     }
 }
 
 fn summary(key: LateKey, record: &LateRecord, is_quarantined: bool) -> &'static str {
     match (key, record.placed > 0, record.removed > 0) {
-        (LateKey::Run(_) | LateKey::Start(_), ..) => "the run is where the old site left it",
-        (LateKey::Folder(_) | LateKey::Guards(_) | LateKey::Standing(_), ..) => "as the old site left it",
+        (LateKey::Run(_) | LateKey::Start(_), ..) => "the run is where the old cluster left it",
+        (LateKey::Folder(_) | LateKey::Guards(_) | LateKey::Standing(_), ..) => "as the old cluster left it",
         (LateKey::Metadata(_), ..) => "its downloads, time and properties are merged",
         (LateKey::Archived(_), ..) => "in the archive",
         (LateKey::Link(_), ..) => "kept for its link",
@@ -173,7 +175,7 @@ fn summary(key: LateKey, record: &LateRecord, is_quarantined: bool) -> &'static 
     }
 }
 
-/// Whether the file only starts work on other files, which the old site had not done. Triggers of different batches look alike.
+/// Whether the file only starts work on other files, which the old cluster had not done. Triggers of different batches look alike.
 fn may_be_a_trigger(old: &OldSiteState, transfer: TransferId) -> bool {
     let Some(row) = old.state.transfers.get(&transfer) else { return false };
     match row.event.and_then(|id| old.state.queue.events().get(&id)) {
@@ -221,10 +223,10 @@ impl RestoredItem {
                 let is_unlogged = transfer.is_some_and(|id| !old.state.transfers.contains(&id));
                 return match is_unlogged && !change.contents().is_empty() {
                     true => Self { result: RestoreResult::Check, detail: UNLOGGED.to_owned(), ..shown },
-                    false => Self { detail: "as the old site left it".to_owned(), ..shown },
+                    false => Self { detail: "as the old cluster left it".to_owned(), ..shown },
                 };
             }
-            LateVerdict::Pending(_) => refusal.unwrap_or("the new site kept changing it: repeat the command"),
+            LateVerdict::Pending(_) => refusal.unwrap_or("the new cluster kept changing it: repeat the command"),
             LateVerdict::Omitted(reason) => reason,
         };
         (shown.result, shown.detail) = (RestoreResult::NotRestored, reason.to_owned());
@@ -235,7 +237,7 @@ impl RestoredItem {
         shown
     }
 
-    /// A file that the new site lists without a copy of its contents.
+    /// A file that the new cluster lists without a copy of its contents.
     pub(super) fn of_contents(one: &Reference, result: RestoreResult, detail: &str) -> Self {
         let account = one.name.as_ref().map(|(account, _)| account.to_string()).unwrap_or_default();
         let path = one.name.as_ref().map_or_else(|| one.blob.to_string(), |(_, path)| path.to_string());

@@ -1,7 +1,7 @@
-//! Brings the late files back: compares the old site's state with the new site's, and sends the contents and the changes.
+//! Brings the late files back: compares the old cluster's state with the new cluster's, and sends the contents and the changes.
 //!
-//! The new site keeps working, so a change may be rejected because its rows have changed. The comparison is therefore repeated until it
-//! finds nothing to do. The new site records each change that it makes, so an interrupted restore continues where it ended.
+//! The new cluster keeps working, so a change may be rejected because its rows have changed. The comparison is therefore repeated until it
+//! finds nothing to do. The new cluster records each change that it makes, so an interrupted restore continues where it ended.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
@@ -55,7 +55,7 @@ pub enum LateRestoreError {
     Interrupted(#[from] ClientError),
 }
 
-/// Restores the changes in the old site's `folders` at the site that `client` reaches. With `keeps_both`, a file whose name is taken there
+/// Restores the changes in the old cluster's `folders` at the cluster that `client` reaches. With `keeps_both`, a file whose name is taken there
 /// gets a number.
 pub async fn restore_late_files(
     folders: Vec<PathBuf>,
@@ -78,7 +78,7 @@ pub async fn restore_late_files(
         refused: BTreeMap::new(),
     };
     let mut new = restore.new_state().await?;
-    // The node's own log may be that of an old site too, and must not be passed over.
+    // The node's own log may be that of an old cluster too, and must not be passed over.
     if !folders.homes.is_empty() && folders.state.cluster().id != new.cluster().id {
         return Err(PromoteError::SeveralLogs { folder: folders.newest.root().to_owned() }.into());
     }
@@ -147,7 +147,7 @@ fn report_of(old: &OldSiteState, new: &State, unnoted_folders: usize) -> recover
         recovery::Effect::Unprotected,
         "late-schedules",
         old.unverified_schedules(new),
-        "resumed schedules that may have sent a file again whose row has left the old site's transfer log",
+        "resumed schedules that may have sent a file again whose row has left the old cluster's transfer log",
         "if they ran before the first restore of late files, ask their receivers",
     );
     report.add(
@@ -166,23 +166,23 @@ fn open(folders: &[PathBuf]) -> Result<(Arc<OldFolders>, Arc<OldContents>), Prom
     Ok((Arc::new(folders), Arc::new(contents)))
 }
 
-/// Whether the site's log lacks one of the ids above `after`.
+/// Whether the cluster's log lacks one of the ids above `after`.
 fn has_gap(site: &State, after: u64) -> bool {
     let kept = site.transfers.range(TransferId(after + 1)..).count() as u64;
     kept < site.last_transfer().0.saturating_sub(after)
 }
 
-/// Whether the site's log has dropped transfers with an id above `after`.
+/// Whether the cluster's log has dropped transfers with an id above `after`.
 fn has_dropped(site: &State, after: u64, promotion: &Promotion) -> bool {
     // The test of a route leaves a gap too. But the log drops its oldest finished transfers first.
     let mut inherited = site.transfers.range(..=promotion.last_transfer);
     has_gap(site, after) && !inherited.any(|(_, row)| row.ended_ms.is_some_and(|at_ms| at_ms < promotion.promoted_ms))
 }
 
-/// The files whose contents neither site can supply.
+/// The files whose contents neither cluster can supply.
 fn still_unavailable(new: &State, unreadable: &BTreeMap<BlobId, String>) -> Vec<RestoredItem> {
     let lacking = references(new).filter(|one| new.contents.lacks_contents(one.blob));
-    let reason = |blob| unreadable.get(&blob).map_or("the old site no longer has its contents", String::as_str);
+    let reason = |blob| unreadable.get(&blob).map_or("the old cluster no longer has its contents", String::as_str);
     once_each(lacking)
         .map(|one| RestoredItem::of_contents(&one, RestoreResult::NotRestored, reason(one.blob)))
         .collect()
@@ -307,7 +307,7 @@ impl Restore<'_> {
 
     async fn new_state(&self) -> Result<State, LateRestoreError> {
         let mut reader = repeated(async || self.client.state_for_late_files(&self.permission).await).await?;
-        let unread = |error| PromoteError::failed(format!("the new site's state cannot be read: {error}"));
+        let unread = |error| PromoteError::failed(format!("the new cluster's state cannot be read: {error}"));
         Ok(blocking(move |_| State::decode_snapshot(&mut reader).map_err(unread)).await?)
     }
 
@@ -319,7 +319,7 @@ impl Restore<'_> {
         changes.filter(|change| self.refused.get(&change.key).is_none_or(|refusal| refusal.is_temporary)).collect()
     }
 
-    /// Supplies the contents that the new site lists without a copy, and returns the files that have become available.
+    /// Supplies the contents that the new cluster lists without a copy, and returns the files that have become available.
     async fn supply_unavailable(
         &mut self,
         unavailable: &[BlobId],
@@ -394,7 +394,7 @@ impl Restore<'_> {
             let failure = contents.copy(id, &mut PieceWriter(&sender)).err().filter(|_| !sender.is_closed());
             failure.map(|error| format!("its contents cannot be read: {error:#}"))
         });
-        // Contents that end early fail the new site's check of their length and checksum.
+        // Contents that end early fail the new cluster's check of their length and checksum.
         let pieces = stream::poll_fn(move |context| receiver.poll_recv(context));
         let described =
             LateContents { permission: self.permission.clone(), size_bytes: length, sha256: sha256.to_string() };
