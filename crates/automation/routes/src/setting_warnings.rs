@@ -25,6 +25,7 @@ pub fn setting_warnings(steps: &[Step]) -> Vec<String> {
                 warnings.extend(second_conversion(steps, &select));
             }
             StepChange::Command(command) => warnings.extend(private_folder(&command)),
+            StepChange::WaitFor(wait) => warnings.extend(lasting_trigger(steps, wait.include)),
             _ => {}
         }
     }
@@ -57,6 +58,13 @@ fn expiring_copy(steps: &[Step]) -> Option<String> {
     let warning = "only the link keeps the file, which is deleted when the link ends, even without a download: \
                    keep the original, or archive the account's files";
     (has("share") && !is_kept && !is_passed_on).then(|| warning.to_owned())
+}
+
+fn lasting_trigger(steps: &[Step], is_included: bool) -> Option<String> {
+    let warning = "the files that wait-for finds stay in their folder, so a later run that awaits the same names \
+                   will not wait: set include and move or delete them, or use unique names";
+    let selects_later = steps.iter().skip_while(|step| step.kind() != "wait-for").any(|step| step.kind() == "select");
+    (!is_included && !selects_later).then(|| warning.to_owned())
 }
 
 fn dropped_run(step: &ScheduleStep) -> Option<String> {
@@ -113,6 +121,9 @@ mod tests {
             ("schedule cron=@daily; fetch site=a deletes", None),
             ("decrypt keys=ours; decompress; publish as_members", Some("decrypted files")),
             ("decompress; publish as_members", None),
+            ("wait-for names=go; move folder=done", Some("will not wait")),
+            ("wait-for names=go include; move folder=done", None),
+            ("wait-for names=go; select; move folder=done", None),
             ("share to=bo@example.org; afterwards original=delete", Some("only the link")),
             ("share to=bo@example.org; afterwards original=keep", None),
         ] {
