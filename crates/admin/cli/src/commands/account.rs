@@ -225,6 +225,12 @@ async fn set_enabled(connection: &ConnectionArguments, name: &str, is_enabled: b
         super::queue::remark_on_events_of_account(&client, name).await;
     }
     if is_enabled
+        && let Ok(row) = client.account(name).await
+        && row.login_state() == flotilla_api::LoginState::Enabled
+    {
+        super::added::remark_on_removed_source(row.source.as_ref());
+    }
+    if is_enabled
         && let Ok(logins) = client.partner_logins(name).await
         && logins.iter().all(|login| login.state == flotilla_api::LoginState::Disabled)
     {

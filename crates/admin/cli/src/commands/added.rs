@@ -1,6 +1,7 @@
 //! The parts that the `add` commands share: the refusal of a name that exists, and a generated password, which is shown once.
 
 use anyhow::{Result, bail};
+use flotilla_api::{LoginSource, SourceKind};
 use flotilla_client::ClientError;
 use flotilla_credentials::random_password;
 use serde::Serialize;
@@ -78,6 +79,16 @@ impl Added {
             Some(password) => format!("{what} {} with password {password}   (shown once)", self.name),
             None => format!("{what} {}", self.name),
         }
+    }
+}
+
+/// Warns after the enabling of a login whose directory or provider was removed.
+pub(super) fn remark_on_removed_source(source: Option<&LoginSource>) {
+    if source.is_some_and(|source| source.kind == SourceKind::Removed) {
+        crate::output::remark(
+            "warning: its directory or provider was removed, so no password works, and its SSH keys or API tokens \
+             stay valid even if the person has left: set a local password, or disable it again",
+        );
     }
 }
 

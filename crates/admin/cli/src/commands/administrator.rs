@@ -251,7 +251,13 @@ async fn disable(connection: &ConnectionArguments, name: &str, format: Format) -
 
 /// Enabling and unlocking each remove only one obstacle to a login.
 async fn report_admitted(client: &Client, name: &str, done: &Done, format: Format) -> Result<()> {
-    let text = match client.administrator(name).await {
+    let found = client.administrator(name).await;
+    if let Ok(row) = &found
+        && row.login_state() == LoginState::Enabled
+    {
+        super::added::remark_on_removed_source(row.source.as_ref());
+    }
+    let text = match found {
         Ok(row) if row.login_state() != LoginState::Enabled => format!("still cannot log in: {}", standing(&row)),
         Ok(row) if row.needs_new_password => {
             format!("still needs a password: run 'flotilla admin set {name} --new-password'")

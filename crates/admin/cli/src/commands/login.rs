@@ -130,7 +130,14 @@ async fn save(arguments: LoginSettings, saving: Saving, format: Format) -> Resul
 
 async fn set_enabled(of: LoginName, is_enabled: bool, format: Format) -> Result<()> {
     let change = PartnerLoginChange { is_enabled: Some(is_enabled), ..PartnerLoginChange::default() };
-    let done = call(connect(&of.connection)?.put_partner_login(&of.account, &of.login, &change, None).await)?;
+    let client = connect(&of.connection)?;
+    let done = call(client.put_partner_login(&of.account, &of.login, &change, None).await)?;
+    if is_enabled
+        && of.login == of.account
+        && let Ok(row) = client.account(&of.account).await
+    {
+        super::added::remark_on_removed_source(row.source.as_ref());
+    }
     answer(format, &done, |_| format!("login {} is {}", of.login, if is_enabled { "enabled" } else { "disabled" }))
 }
 

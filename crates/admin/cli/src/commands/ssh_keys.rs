@@ -187,7 +187,7 @@ pub(super) async fn factor(command: AccountFactorCommand, format: Format) -> Res
         AccountFactorCommand::Remove { connection, name } => {
             let done = call(connect(&connection)?.remove_partner_factor(&name).await)?;
             answer(format, &done, |_| {
-                format!("the second factor of {name} was removed; if the page requires one, it asks for a new set-up")
+                format!("the second factor of {name} was removed; anybody who knows the password can set up a new one")
             })
         }
     }
