@@ -286,7 +286,7 @@ impl Gap {
     );
     pub(crate) const RESTORED: Self = Self::new(
         "restored",
-        "The record was brought back from a lost site. Downloads and the last steps at that site may be missing.",
+        "The record was brought back from a lost cluster. Downloads and the last steps in that cluster may be missing.",
     );
     pub(crate) const RESTORE_GAP: Self = Self::new(
         "records-interrupted",
