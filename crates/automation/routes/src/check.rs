@@ -2,7 +2,7 @@
 
 use flotilla_model::{
     AccountName, BlobId, FilePath, FileSubject, Integration, IntegrationName, KindPattern, Reference, Release, Sha256,
-    State, Step, TransferId, WorkFile, runs,
+    State, Step, TransferId, WorkFile, routes,
 };
 use flotilla_settings::{Service, SettingError};
 
@@ -53,7 +53,7 @@ pub fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), OrderError>
             "schedule" if starts_schedule => continue,
             _ if starts_schedule => "cannot come first: a schedule must begin with a schedule step",
             "schedule" => "can only be the first step of a schedule",
-            "when" if (position > 0 || !kind.is_of_files()) && !runs::is_condition(steps, position) => {
+            "when" if (position > 0 || !kind.is_of_files()) && !routes::is_condition(steps, position) => {
                 "can only be the first step of a route for files, or follow a read step"
             }
             "on-failure" if has_branch => "can appear only once",

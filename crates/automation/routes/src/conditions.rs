@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use flotilla_model::{Step, matches_pattern, runs};
+use flotilla_model::{Step, matches_pattern, routes};
 use flotilla_settings::{SettingError, is_variable_name};
 use flotilla_values::Decimal;
 
@@ -187,7 +187,7 @@ pub fn would_lose_files(steps: &[Step], index: usize, is_excluded: impl Fn(usize
     let Some((before, [step, ..])) = steps.split_at_checked(index) else { return false };
     if !(0..index).any(&is_excluded)
         || before.contains(&Step::OnFailure)
-        || runs::condition_of(steps, index).is_some_and(|when| tests_values(&steps[when]))
+        || routes::condition_of(steps, index).is_some_and(|when| tests_values(&steps[when]))
     {
         return false;
     }

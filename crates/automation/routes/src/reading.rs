@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_model::{Step, runs};
+use flotilla_model::{Step, routes, runs};
 
 use crate::placeholders::{placeholders_in, value_name};
 use crate::{NextFiles, OrderError, StepChange, WhenStep, tests_values};
@@ -27,12 +27,12 @@ fn names_used_by(change: &StepChange) -> Vec<String> {
 /// The reason why a `when` cannot be at its place.
 fn problem_of_when(steps: &[Step], position: usize, step: &WhenStep) -> Option<&'static str> {
     let selects = WhenStep { values: Vec::new(), ..step.clone() } != WhenStep::default();
-    if !runs::is_condition(steps, position) {
+    if !routes::is_condition(steps, position) {
         tests_values(&steps[position]).then_some("can test values only after a read step")
     } else if selects {
         Some("can test only values here: move its other conditions to a when at the start of the route")
     } else {
-        let governs_nothing = !step.values.is_empty() && runs::governed_steps(steps, position).is_empty();
+        let governs_nothing = !step.values.is_empty() && routes::governed_steps(steps, position).is_empty();
         governs_nothing.then_some("has no steps after it: give all conditions in one when, followed by their steps")
     }
 }
@@ -53,7 +53,7 @@ pub(crate) fn check_values(steps: &[Step]) -> Result<(), OrderError> {
         {
             return wrong(problem);
         }
-        if runs::condition_of(steps, position)
+        if routes::condition_of(steps, position)
             .is_some_and(|when| steps[when..position].iter().any(|one| one.kind() == "fail"))
         {
             return wrong(
@@ -82,7 +82,7 @@ pub(crate) fn check_values(steps: &[Step]) -> Result<(), OrderError> {
 /// A warning if the condition of a `hold` also governs every delivery, so that only held files would ever be delivered.
 pub fn condition_warnings(steps: &[Step]) -> Vec<String> {
     let warning = |when: usize| {
-        let governed = runs::governed_steps(steps, when);
+        let governed = routes::governed_steps(steps, when);
         let holds = tests_values(&steps[when]) && steps[governed.clone()].iter().any(|step| step.kind() == "hold");
         (holds && runs::skips_every_delivery(steps, |index| governed.contains(&index))).then(|| {
             format!(
@@ -100,7 +100,7 @@ pub(crate) fn with_unmet_conditions(steps: &[Step]) -> Vec<Vec<Step>> {
     let conditions: Vec<_> = (0..steps.len()).filter(|position| tests_values(&steps[*position])).collect();
     let without = |unmet: &[usize]| {
         let mut rest = steps.to_vec();
-        unmet.iter().for_each(|when| rest[runs::governed_steps(steps, *when)].fill(Step::CHECKSUM));
+        unmet.iter().for_each(|when| rest[routes::governed_steps(steps, *when)].fill(Step::CHECKSUM));
         rest
     };
     conditions.chunks(1).chain(Some(conditions.as_slice()).filter(|all| all.len() > 1)).map(without).collect()

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use flotilla_model::{
-    AccountName, BlobId, Entry, FilePath, FileRecord, State, Step, WorkFile, files, matches_pattern, runs,
+    AccountName, BlobId, Entry, FilePath, FileRecord, State, Step, WorkFile, files, matches_pattern, routes, runs,
 };
 
 use crate::names::abridged;
@@ -132,7 +132,7 @@ fn passes_unscanned(steps: &[Step]) -> bool {
     let mut is_scanned = false;
     for (index, step) in steps.iter().enumerate() {
         match step.kind() {
-            "scan" => is_scanned |= runs::condition_of(steps, index).is_none(),
+            "scan" => is_scanned |= routes::condition_of(steps, index).is_none(),
             "select" => is_scanned = false,
             _ if step.passes_file_on() && !is_scanned => return true,
             _ => {}

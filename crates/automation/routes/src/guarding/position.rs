@@ -1,6 +1,6 @@
 //! Refuses a guard that cannot protect the route's delivery. Stored routes are not checked again, so they keep running.
 
-use flotilla_model::{Step, runs};
+use flotilla_model::{Step, routes};
 
 use crate::{GuardStep, OrderError, StepChange};
 
@@ -34,11 +34,11 @@ fn unprotected_delivery(steps: &[Step], position: usize) -> Option<usize> {
     if steps[position..].iter().any(Step::passes_file_on) {
         return None;
     }
-    let condition = runs::condition_of(steps, position);
+    let condition = routes::condition_of(steps, position);
     (0..position).find(|&earlier| {
         let step = &steps[earlier];
         let is_other_branch =
-            condition.zip(runs::condition_of(steps, earlier)).is_some_and(|(own, other)| own != other);
+            condition.zip(routes::condition_of(steps, earlier)).is_some_and(|(own, other)| own != other);
         // A route that guards for a schedule may first archive the file with `copy`, or validate it with `command`.
         step.passes_file_on() && !matches!(step.kind(), "copy" | "command") && !is_other_branch
     })

@@ -65,7 +65,7 @@ use std::sync::Arc;
 
 use flotilla_actors::ports::Progress;
 use flotilla_model::{
-    ActionKind, EventRecord, FilePath, RunChange, State, Step, StepProgress, Subject, WorkFile, WorkItem, runs,
+    ActionKind, EventRecord, FilePath, RunChange, State, Step, StepProgress, Subject, WorkFile, WorkItem, routes,
 };
 use flotilla_routes::{
     CopyStep, Lookups, MoveStep, Naming, NamingError, Placeholders, RenameStep, StepChange, StepKind,
@@ -196,7 +196,7 @@ impl<'a> StepRun<'a> {
         let paths = || self.paths(change);
         match change {
             StepChange::Read(step) => self.read_values(step).await,
-            StepChange::When(step) if runs::is_condition(&self.work.event.route.steps, self.index as usize) => {
+            StepChange::When(step) if routes::is_condition(&self.work.event.route.steps, self.index as usize) => {
                 self.test_values(step).await
             }
             StepChange::When(_) | StepChange::Schedule(_) | StepChange::OnFailure(_) => Ok(change.in_words()),

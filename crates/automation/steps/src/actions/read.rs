@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_model::{BlobId, FileFault, NamedValues, RunChange, Step, runs};
+use flotilla_model::{BlobId, FileFault, NamedValues, RunChange, Step, routes};
 use flotilla_routes::{
     KEPT_UNDELIVERED, Naming, ReadStep, ValueReader, WhenStep, values_in_names, values_in_words, values_with_results,
     would_lose_files,
@@ -100,7 +100,8 @@ impl StepRun<'_> {
         }
         self.change(RunChange::SkipSteps).await?;
         let steps = &self.work.event.route.steps;
-        let skipped: Vec<_> = steps[runs::governed_steps(steps, self.index as usize)].iter().map(Step::kind).collect();
+        let skipped: Vec<_> =
+            steps[routes::governed_steps(steps, self.index as usize)].iter().map(Step::kind).collect();
         Ok(format!("skipped {}: {}", skipped.join(", "), verdict.reason))
     }
 

@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 
 use super::consent::note_objections;
 use super::fallbacks::is_fallback_of_guard;
-use super::flights::{Flight, FlightKey, begin_flight, land, leave_out};
+use super::flights::{Flight, FlightKey, begin_flight, land_at_once, leave_out};
 use super::passage::{Departure, Passage, Recipient};
 use super::ruling::Ruling;
-use super::share_entries::{departures_to_shares, note_entries};
+use super::share_entries::departures_to_shares;
 use crate::holds::{self, HoldRequest};
 use crate::outcome::Outcome;
 use crate::queue::{self, EventEnd, EventRecord};
@@ -37,14 +37,7 @@ impl DeliveryPermit {
 
     /// Records deliveries that the command itself carries out.
     pub(crate) fn deliver(self, state: &mut State, event: &EventRecord) {
-        let mut shared = Vec::new();
-        for (key, flight) in self.0 {
-            let to_shares = flight.records.iter().filter(|one| matches!(one.recipient, Recipient::SharedFolder(_)));
-            shared.extend(to_shares.map(|one| (key.step, one.clone())));
-            begin_flight(state, event, key, flight);
-            land(state, event, key, None);
-        }
-        note_entries(state, event, &shared);
+        land_at_once(state, event, self.0);
     }
 }
 

@@ -82,7 +82,7 @@ pub(crate) fn adopt_transfer(state: &mut State, file: TransferId) {
         standing.add_contents(contents);
         for event in holders {
             if standing.holds.iter().all(|hold| hold.event != event) {
-                standing.holds.push(OpenHold { event, objections: BTreeSet::new(), copies: 0 });
+                standing.holds.push(OpenHold { event, objections: BTreeSet::new(), copies: 0, listed: None });
             }
         }
     });

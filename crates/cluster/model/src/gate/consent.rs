@@ -36,8 +36,10 @@ pub fn has_guarded_file(state: &State, event: &EventRecord) -> bool {
 
 pub(crate) fn note_hold(state: &mut State, event: &EventRecord) {
     if has_gate(state) {
+        let listed = released_recipients(state, event);
         for file in track(state, event) {
-            let hold = OpenHold { event: event.id, objections: BTreeSet::new(), copies: copies_of(state, file, event) };
+            let copies = copies_of(state, file, event);
+            let hold = OpenHold { event: event.id, objections: BTreeSet::new(), copies, listed: listed.clone() };
             state.gate.change_standing(file, |row| row.holds.push(hold));
         }
     }
@@ -72,7 +74,7 @@ pub(super) fn note_objections(gate: &mut Gate, event: EventId, all: impl Iterato
     for (file, objections) in by_file {
         gate.change_standing(file, |row| match row.holds.iter_mut().rfind(|hold| hold.event == event) {
             Some(hold) => hold.objections = objections,
-            None => row.holds.push(OpenHold { event, objections, copies: 0 }),
+            None => row.holds.push(OpenHold { event, objections, copies: 0, listed: None }),
         });
     }
 }
@@ -305,6 +307,13 @@ fn may_hide_new_copy(state: &State, file: TransferId, event: &EventRecord) -> bo
         && copies_of(state, file, event) == 1
 }
 
+/// Whether the hold has listed the recipient from its beginning. A later one may have been added after the person read the list.
+fn was_listed(state: &State, file: TransferId, event: EventId, recipient: Option<&Recipient>) -> bool {
+    let holds = state.gate.standings.get(&file).into_iter().flat_map(|row| &row.holds);
+    let mut lists = holds.filter(|hold| hold.event == event).filter_map(|hold| hold.listed.as_ref());
+    lists.all(|listed| listed.contains(&recipient.cloned()))
+}
+
 /// Turns the objections of a hold into consents. The caller has checked that the person has seen the [earlier copies](earlier_copies).
 pub(crate) fn note_release(state: &mut State, event: &EventRecord, hold: &crate::Hold) {
     let names_copies = hold.earlier.is_some();
@@ -318,7 +327,7 @@ pub(crate) fn note_release(state: &mut State, event: &EventRecord, hold: &crate:
     unjudged.retain(|file| objections_to(state, *file, event.id).any(|one| *one == Objection::Unjudged));
     crate::guards::remember_unjudged(state, event, &unjudged);
 
-    let listed = released_recipients(state, event);
+    let listed = released_recipients(state, event).unwrap_or_default();
     for file in transfers_of_run(state, event) {
         if !state.gate.standings.contains(&file) {
             continue;
@@ -334,7 +343,8 @@ pub(crate) fn note_release(state: &mut State, event: &EventRecord, hold: &crate:
         }
         let doubts: Vec<u64> = overruled.iter().filter_map(Objection::recovery_doubt).collect();
         for doubt in doubts {
-            overruled.extend(listed.iter().cloned().map(|recipient| Objection::Listed { doubt, recipient }));
+            let seen = listed.iter().filter(|one| was_listed(state, file, event.id, one.as_ref()));
+            overruled.extend(seen.cloned().map(|recipient| Objection::Listed { doubt, recipient }));
         }
         state.gate.change_standing(file, |row| {
             row.holds.retain(|hold| hold.event != event.id);

@@ -53,9 +53,9 @@ fn follows_recovery(state: &State) -> bool {
     state.formats().has(crate::Feature::SafeRecovery) && crate::recovery::lost_period(state).is_some()
 }
 
-/// The recipients to which the release of the event's hold is limited. Empty unless the cluster has been recovered.
-pub(super) fn released_recipients(state: &State, event: &EventRecord) -> BTreeSet<Option<Recipient>> {
-    if follows_recovery(state) { listed_recipients(state, event) } else { BTreeSet::new() }
+/// The recipients to which the release of the event's hold is limited. `None` unless the cluster has been recovered.
+pub(super) fn released_recipients(state: &State, event: &EventRecord) -> Option<BTreeSet<Option<Recipient>>> {
+    follows_recovery(state).then(|| listed_recipients(state, event))
 }
 
 impl Objection {

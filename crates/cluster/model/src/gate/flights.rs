@@ -1,6 +1,6 @@
 //! The deliveries that are in progress. A file that is neither guarded nor scheduled, and that claims no path at a site, needs no row.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
 use std::ops::Range;
 
@@ -11,6 +11,7 @@ use super::copies::{DeliveryKey, DeliveryRecord, RunEnd, ScheduledWork};
 use super::fallbacks::{is_failure_step, is_fallback_of_guard};
 use super::passage::{Departure, Passage, Recipient};
 use super::places::{SitePlace, note_version};
+use super::share_entries::repeated_file;
 use super::standing::{is_shared, track};
 use crate::ids::{EventId, Sha256, TransferId};
 use crate::indexed_table::IndexedRow;
@@ -193,6 +194,25 @@ pub(super) fn land(state: &mut State, event: &EventRecord, key: FlightKey, end: 
     let place = place.filter(|place| place.has_trigger);
     if (place.is_some() || recovery_ms.is_some()) && end.is_none() {
         state.gate.flights.insert(key, Flight { stage: FlightStage::Arrived, place, recovery_ms, ..Flight::default() });
+    }
+}
+
+/// Records the deliveries that one command carries out, and reports those to shared folders to the reconciliation.
+pub(super) fn land_at_once(state: &mut State, event: &EventRecord, flights: Vec<(FlightKey, Flight)>) {
+    let mut shared = Vec::new();
+    for (key, flight) in flights {
+        let to_shares = flight.records.iter().filter(|one| matches!(one.recipient, Recipient::SharedFolder(_)));
+        shared.extend(to_shares.map(|one| (key.step, one.clone())));
+        begin_flight(state, event, key, flight);
+        land(state, event, key, None);
+    }
+
+    let mut seen = BTreeSet::new();
+    for (step, key) in shared {
+        let earlier = repeated_file(state, event, &key);
+        if seen.insert((key.file, earlier.is_some())) {
+            crate::reconciliation::note_shared_copy(state, event, step, key.file, earlier);
+        }
     }
 }
 

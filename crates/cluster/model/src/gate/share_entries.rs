@@ -153,7 +153,7 @@ pub(super) fn departures_to_shares<'a>(
 }
 
 /// The twin, or the file itself, that the shared folder had before this recorded delivery.
-fn repeated_file(state: &State, event: &EventRecord, key: &DeliveryKey) -> Option<TransferId> {
+pub(super) fn repeated_file(state: &State, event: &EventRecord, key: &DeliveryKey) -> Option<TransferId> {
     let gate = &state.gate;
     let had = |file: TransferId| {
         // One run may bring two twins. The older file then counts as the first.
@@ -167,15 +167,4 @@ fn repeated_file(state: &State, event: &EventRecord, key: &DeliveryKey) -> Optio
         consents.any(|one| matches!(one, Objection::Copies { recipient, .. } if *recipient == key.recipient));
     twin.or((is_released && had(key.file)).then_some(key.file))
         .or_else(|| copy_by_other_way(state, event, key.file, &key.recipient))
-}
-
-/// Reports deliveries to the reconciliation. `delivered` has the new records of one command, each with its step.
-pub(super) fn note_entries(state: &mut State, event: &EventRecord, delivered: &[(u32, DeliveryKey)]) {
-    let mut seen = BTreeSet::new();
-    for (step, key) in delivered {
-        let earlier = repeated_file(state, event, key);
-        if seen.insert((key.file, earlier.is_some())) {
-            crate::reconciliation::note_shared_copy(state, event, *step, key.file, earlier);
-        }
-    }
 }

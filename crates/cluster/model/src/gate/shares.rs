@@ -14,7 +14,7 @@ use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath};
 use crate::partners::Right;
 use crate::queue::EventRecord;
-use crate::routes::all_routes_of;
+use crate::routes::{Route, ShareOutlook, all_routes_of};
 use crate::state::State;
 
 /// The families and members that one decision reads.
@@ -83,8 +83,11 @@ pub(crate) fn awaits_guard(
         return false;
     }
     let sender = state.transfer(file.transfer).map_or(owner, |row| &row.account);
-    let mut guarded = all_routes_of(state, owner).filter(|route| route.has_guard());
-    sender != reader && guarded.any(|route| FilePath::parse(path).is_ok_and(|path| route.selects_for_guard(&path)))
+    let mut guarded =
+        all_routes_of(state, owner).filter(|route| route.has_guard() && !crate::routes::rests(state, owner, route));
+    sender != reader
+        && guarded
+            .any(|route| FilePath::parse(path).is_ok_and(|path| route.selects_for_guard(&path, file.is_imported())))
 }
 
 /// See [`Recipient::SharedFolder`].
@@ -124,14 +127,28 @@ pub(super) fn copy_by_other_way(
     })
 }
 
-/// Whether a schedule is yet to bring the file, which has these names, through the gate of a shared folder.
-pub(crate) fn awaits_share(state: &State, account: &AccountName, file: TransferId, paths: &[FilePath]) -> bool {
-    if state.partners.groups().is_empty() || crate::routes::is_flow_old(state, account) {
-        return false;
+pub(crate) fn has_entered_share(state: &State, file: TransferId) -> bool {
+    state.gate.records_of(file).any(|(key, _)| matches!(key.recipient, Recipient::SharedFolder(_)))
+}
+
+/// Whether a schedule is yet to bring the file, which has these names, through the gate of a shared folder. `finished` is the route
+/// that has just completed its work on the file.
+pub(crate) fn awaited_sharing(
+    state: &State,
+    account: &AccountName,
+    file: TransferId,
+    paths: &[FilePath],
+    finished: Option<&Route>,
+) -> Option<ShareOutlook> {
+    if state.partners.groups().is_empty()
+        || crate::routes::is_flow_old(state, account)
+        || has_entered_share(state, file)
+    {
+        return None;
     }
-    let mut guarded = all_routes_of(state, account).filter(|route| route.has_guard() || state.gate.is_guarded(file));
-    guarded.any(|route| paths.iter().any(|path| route.selects_for_share(state, account, path)))
-        && !state.gate.records_of(file).any(|(key, _)| matches!(key.recipient, Recipient::SharedFolder(_)))
+    let guarded = all_routes_of(state, account).filter(|route| route.has_guard() || state.gate.is_guarded(file));
+    let pending = guarded.filter(|route| finished.is_none_or(|other| other.steps != route.steps));
+    pending.filter_map(|route| paths.iter().filter_map(|path| route.sharing_of(state, account, path)).max()).max()
 }
 
 impl Judge<'_> {

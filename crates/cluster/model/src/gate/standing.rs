@@ -165,6 +165,9 @@ pub(super) struct OpenHold {
     /// The deliveries of the file and of its twins when the hold began.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) copies: u32,
+    /// The recipients that the hold listed when it began. `None` unless it began after a recovery.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) listed: Option<BTreeSet<Option<super::passage::Recipient>>>,
 }
 
 impl Hash for OpenHold {
@@ -172,6 +175,9 @@ impl Hash for OpenHold {
         (self.event, &self.objections).hash(hasher);
         if self.copies > 0 {
             self.copies.hash(hasher);
+        }
+        if let Some(listed) = &self.listed {
+            listed.hash(hasher);
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::legacy::has_gate;
 use crate::names::{AccountName, FilePath, LaneName};
 use crate::outcome::Rejection;
 use crate::queue::{EventKind, EventRecord};
-use crate::routes::{ActionKind, Route, Step, all_routes_of, passing_steps};
+use crate::routes::{ActionKind, Route, Step, all_routes_of, condition_of, passing_steps};
 use crate::state::State;
 use crate::transfers::Undelivered;
 use crate::{Feature, FolderNotEmpty, Transfer, runs, transfers};
@@ -20,7 +20,7 @@ use crate::{Feature, FolderNotEmpty, Transfer, runs, transfers};
 pub(crate) fn checks_of(route: &Route) -> Option<u64> {
     let steps = &route.steps;
     let checks = steps.iter().enumerate().filter(|(_, step)| step.is_check());
-    let checks: Vec<_> = checks.map(|(at, step)| (step, runs::condition_of(steps, at).map(|at| &steps[at]))).collect();
+    let checks: Vec<_> = checks.map(|(at, step)| (step, condition_of(steps, at).map(|at| &steps[at]))).collect();
     (!checks.is_empty()).then(|| short_digest_of(&serde_json::to_string(&checks).unwrap_or_default()))
 }
 

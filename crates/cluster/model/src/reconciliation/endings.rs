@@ -7,16 +7,17 @@ use super::fact::{Affected, ClosureKind, FactKind, WorkPhase};
 use super::handovers::note_doubts;
 use super::plans::{LaterRuns, lack_of_route, present_transfers};
 use super::recording::{is_recording, record};
+use super::shares::with_share;
 use crate::files::FileRecord;
 use crate::gate::Bar;
 use crate::ids::{BlobId, EventId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::{EventEnd, EventRecord, EventState};
-use crate::routes::Step;
+use crate::routes::{ShareOutlook, Step};
 use crate::state::State;
 use crate::tracking::TransferChange;
 use crate::transfers::{self, MarkChange, Transfer, TransferState, Undelivered};
-use crate::{holds, runs};
+use crate::{holds, routes};
 
 const DELETED: &str = "the file was deleted or overwritten before a route took it";
 
@@ -116,6 +117,7 @@ pub(super) fn end_facts(
     let makes_members = is_run && event.route.steps.iter().any(Step::makes_members);
 
     let mut facts: Vec<(Vec<TransferId>, FactKind)> = Vec::new();
+    let mut shared = Vec::new();
     for &file in files {
         let row = state.transfer(file);
         let decides = is_run && row.is_none_or(|row| row.account == event.account);
@@ -135,9 +137,15 @@ pub(super) fn end_facts(
             vec![Addressee::Undecided]
         } else {
             let paths = names.remove(&file).unwrap_or_default();
-            let share = crate::gate::awaits_share(state, &event.account, file, &paths).then_some(Addressee::Mailbox);
-            later.awaiting(&paths).into_iter().chain(share).collect()
+            let finished = kind.is_completion().then_some(&*event.route);
+            let is_open = || row.map_or_else(|| state.history.open_transfers().contains(&file), Transfer::is_owed);
+            let sharing = crate::gate::awaited_sharing(state, &event.account, file, &paths, finished);
+            with_share(later.awaiting(&paths), sharing.filter(|one| *one == ShareOutlook::Certain || is_open()))
         };
+        let is_given_up = decides && event.file().is_none() && !kind.is_completion() && awaited.is_empty();
+        if is_given_up && state.gate.bar_of(file).is_none() && crate::gate::has_entered_share(state, file) {
+            shared.push(file);
+        }
         let affected = if decides { Affected::RunAndWaiting(event.id) } else { work_of(event) };
         let reason = if kind == ClosureKind::Deleted { DELETED } else { failure.unwrap_or_default() };
         let fact = FactKind::ended(affected, kind, reason, awaited);
@@ -145,6 +153,10 @@ pub(super) fn end_facts(
             Some((alike, last)) if *last == fact => alike.push(file),
             _ => facts.push((vec![file], fact)),
         }
+    }
+    // A file that has reached its shared folder stays delivered, although the rest of the run is given up.
+    if !shared.is_empty() {
+        facts.insert(0, (shared, FactKind::ended(Affected::Waiting, ClosureKind::Completed, "", Vec::new())));
     }
     facts
 }
@@ -185,7 +197,7 @@ fn remaining_names(state: &State, event: &EventRecord) -> BTreeMap<TransferId, V
 
 /// A condition that only chooses between destinations is no exception.
 pub(crate) fn note_unmet_condition(state: &mut State, event: &EventRecord, step: u32) {
-    let last = runs::governed_steps(&event.route.steps, step as usize).end as u32 - 1;
+    let last = routes::governed_steps(&event.route.steps, step as usize).end as u32 - 1;
     let affected = Affected::Steps { run: event.id, first: step, last, destination: None };
     let files = present_transfers(state, event);
     if state.has_excluded_every_delivery(event) {

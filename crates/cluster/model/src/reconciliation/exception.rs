@@ -116,9 +116,9 @@ impl Obligation<'_> {
         self.end.map(|(at_ms, _)| at_ms).or(stopped_ms).or(self.opened_ms).unwrap_or(0)
     }
 
-    pub(super) fn reason(&self) -> String {
+    pub(super) fn reason(&self, twin: Option<TransferId>) -> String {
         let reason = match (self.end.map(|(_, discharge)| discharge), self.status) {
-            (Some(Discharge::Delivered), _) => return self.reason_of_repetition(),
+            (Some(Discharge::Delivered), _) => return self.reason_of_repetition(twin),
             (Some(Discharge::Missing), _) => "the run has succeeded, but no delivery is on record: ask the receiver",
             (Some(Discharge::Refused), _) => super::LATE_REFUSAL,
             (Some(Discharge::Unrecorded), _) => "the file's record is full",
@@ -137,8 +137,8 @@ impl Obligation<'_> {
         format!("{reason}{doubt}{part}")
     }
 
-    fn reason_of_repetition(&self) -> String {
-        let reason = match (self.twin, self.occasion) {
+    fn reason_of_repetition(&self, twin: Option<TransferId>) -> String {
+        let reason = match (twin, self.occasion) {
             _ if self.opened_ms.is_none() => "no route and no person had asked for this delivery: tell the receiver",
             (Some(twin), _) => return format!("the file repeats transfer {twin}, which had been sent there"),
             _ if self.is_doubted => "an earlier attempt may have arrived too",

@@ -6,6 +6,7 @@ use super::addressee::Addressee;
 use super::endings::end_facts;
 use super::fact::{Affected, ClosureKind, DeliveryPlan, FactKind, Occasion, WorkPhase};
 use super::recording::{fact_now, is_recording, record};
+use super::shares::with_share;
 use super::values::values_of_name;
 use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
@@ -95,12 +96,12 @@ fn facts_of_name(state: &State, row: &Transfer, event: Option<EventId>, mark: Op
         facts.push(FactKind::status(Affected::Waiting, WorkPhase::Waiting, reason));
     } else if event.is_none() {
         let paths = std::slice::from_ref(&row.path);
-        let mut awaited = match mark {
+        let awaited = match mark {
             Some(Undelivered::AwaitsRun { .. }) => LaterRuns::of(state, &row.account).awaiting(paths),
             _ => Vec::new(),
         };
-        awaited.extend(crate::gate::awaits_share(state, &row.account, row.id, paths).then_some(Addressee::Mailbox));
-        facts.push(rest(awaited));
+        let sharing = crate::gate::awaited_sharing(state, &row.account, row.id, paths, None);
+        facts.push(rest(with_share(awaited, sharing)));
     }
     facts
 }

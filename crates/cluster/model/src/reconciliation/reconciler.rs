@@ -226,6 +226,8 @@ impl Reconciler {
     }
 
     fn exception(&self, row: &Transfer, one: &Obligation<'_>, kind: ExceptionKind) -> Exception {
+        // A file that reaches a shared folder by a second way is recorded as its own twin.
+        let earlier = one.twin.filter(|twin| *twin != row.id);
         Exception {
             kind,
             transfer: row.id,
@@ -234,9 +236,9 @@ impl Reconciler {
             received_ms: row.stored_ms,
             destination: one.destination.clone(),
             at_ms: one.changed_ms(),
-            reason: if one.run() == Some(NO_RUN) { LATE_CONFIRMATION.to_owned() } else { one.reason() },
+            reason: if one.run() == Some(NO_RUN) { LATE_CONFIRMATION.to_owned() } else { one.reason(earlier) },
             decided: one.decider.cloned(),
-            earlier: one.twin,
+            earlier,
             values: row.values_before(self.scope.until_ms, |account| self.scope.sees(account)),
         }
     }

@@ -6,8 +6,19 @@ use super::plans::owed;
 use super::recording::{is_recording, record};
 use crate::ids::{Sha256, TransferId};
 use crate::queue::EventRecord;
+use crate::routes::ShareOutlook;
 use crate::state::State;
 use crate::transfers::DeliveryId;
+
+/// Adds a shared folder to the destinations that a file awaits. One that is only possible is not owed, but keeps the file open.
+pub(super) fn with_share(mut awaited: Vec<Addressee>, sharing: Option<ShareOutlook>) -> Vec<Addressee> {
+    match sharing {
+        Some(ShareOutlook::Certain) => awaited.push(Addressee::Mailbox),
+        Some(ShareOutlook::Possible) if awaited.is_empty() => awaited.push(Addressee::Undecided),
+        _ => {}
+    }
+    awaited
+}
 
 /// Records that the step has put `file` into a shared folder. `earlier` is the twin, or the file itself, that it repeats.
 pub(crate) fn note_shared_copy(

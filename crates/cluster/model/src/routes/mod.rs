@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `route`, `action`, `selector` | routes, their steps, and the files that they take |
+//! | `conditions` | the steps that a later `when` governs |
 //! | `name_regex` | regular expressions on file names |
 //! | `destinations` | the destinations of a step |
 //! | `changes` | saving and removing the routes of an account |
@@ -18,6 +19,7 @@
 mod action;
 mod changes;
 mod command;
+mod conditions;
 mod destinations;
 mod handing_in;
 mod name_regex;
@@ -44,6 +46,7 @@ pub use action::{ActionKind, is_answer_route};
 pub(crate) use action::{NamingFields, answer_settings, is_unsafe_to_repeat};
 pub(crate) use changes::check_steps;
 pub use command::RouteCommand;
+pub use conditions::{condition_of, governed_steps, is_condition};
 pub use destinations::{DESTINATIONS_MAX, Destination};
 pub(crate) use handing_in::note_new_name;
 pub use name_regex::{NameRegex, NameRegexError, NamedValues};
@@ -61,8 +64,8 @@ pub use shared_route::{
 };
 pub(crate) use shared_route::{enter_shared_schedule, settle_shared_schedule};
 pub use unrouted::check_routable;
+pub(crate) use unrouted::{ShareOutlook, passing_steps, wait_for_run, why_never_routed, why_unrouted};
 pub use unrouted::{all_routes_of, with_wildcards};
-pub(crate) use unrouted::{passing_steps, wait_for_run, why_never_routed, why_unrouted};
 pub(crate) use version::changed_route;
 pub use version::{REMOVED_ROUTES_MAX, ROUTE_VERSIONS_MAX, RouteVersion, RouteVersionKey};
 

@@ -3,6 +3,7 @@
 use serde::Deserialize;
 
 use super::action::ActionKind;
+use super::conditions::condition_of;
 use super::passing_on::{is_flow_old, why_not_passed_on};
 use super::route::{Route, Step};
 use super::selector::{RouteInput, Selector, file_routes};
@@ -28,6 +29,14 @@ enum Reached {
     BySchedule,
 }
 
+/// Whether a run is going to put a file into a shared folder.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ShareOutlook {
+    /// A condition or a placeholder decides during the run.
+    Possible,
+    Certain,
+}
+
 /// The settings of `select`, `wait-for`, `copy`, `move` and `rename` that tell which files a route reaches, and where they go.
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -37,6 +46,7 @@ struct Reach {
     names: Vec<String>,
     recursive: bool,
     include: bool,
+    imported: bool,
     fetched_before: Option<serde_json::Value>,
 }
 
@@ -69,6 +79,29 @@ pub fn with_wildcards(template: &str) -> String {
 }
 
 impl Step {
+    fn sharing_of(&self, state: &State, account: &AccountName, path: &FilePath) -> Option<ShareOutlook> {
+        let Self::Action { kind: ActionKind::Copy | ActionKind::Move | ActionKind::Rename, settings } = self else {
+            return None;
+        };
+        let template = Reach::of(settings).folder.filter(|_| !self.passes_file_on())?;
+        let folder = template.replace("{folder}", path.folders().last().unwrap_or_default());
+        let is_new_share = |folder: &str| {
+            let target = FilePath::parse(&format!("{}/file", folder.trim_matches('/'))).ok();
+            let share = target.and_then(|target| state.share_around(account, &target));
+            share.is_some_and(|share| !state.place(account, path.as_str()).is_within(&share))
+        };
+        let Some((known, _)) = folder.trim_start_matches('/').split_once('{') else {
+            return is_new_share(&folder).then_some(ShareOutlook::Certain);
+        };
+        if known.rsplit_once('/').is_some_and(|(parent, _)| is_new_share(parent)) {
+            return Some(ShareOutlook::Certain);
+        }
+
+        let mut shared: Vec<_> = state.shares_owned_by(account).iter().map(|one| one.folder.to_string()).collect();
+        shared.extend(state.settings_of(account).shared_folders().map(|one| one.name.to_string()));
+        shared.iter().any(|one| one.starts_with(known) && is_new_share(one)).then_some(ShareOutlook::Possible)
+    }
+
     /// The other account into which a `copy`, a `move` or a `rename` puts its files.
     pub(crate) fn receiving_account(&self) -> Option<super::Destination> {
         let Self::Action { kind: ActionKind::Copy | ActionKind::Move | ActionKind::Rename, settings } = self else {
@@ -138,29 +171,33 @@ impl Route {
     }
 
     /// Whether this schedule selects the file, and brings it to a guard that has no condition.
-    pub(crate) fn selects_for_guard(&self, path: &FilePath) -> bool {
+    pub(crate) fn selects_for_guard(&self, path: &FilePath, is_imported: bool) -> bool {
+        let takes_imports = |step: &Step| matches!(step, Step::Action { settings, .. } if Reach::of(settings).imported);
         let guards_after = |index: usize| {
+            if is_imported && !takes_imports(&self.steps[index]) && self.steps.iter().any(Step::passes_file_on) {
+                return false;
+            }
             let later = self.steps.iter().enumerate().skip(index + 1);
             let mut own = later.take_while(|(_, step)| step.kind() != "select");
-            own.any(|(at, step)| step.kind() == "guard" && crate::runs::condition_of(&self.steps, at).is_none())
+            own.any(|(at, step)| step.kind() == "guard" && condition_of(&self.steps, at).is_none())
         };
         self.reach_of(path, guards_after) == Some(Reached::BySchedule)
     }
 
-    /// Whether this route selects the file, and always puts it into a shared folder in which it does not lie yet.
-    pub(crate) fn selects_for_share(&self, state: &State, account: &AccountName, path: &FilePath) -> bool {
-        let share_of = |step: &Step| {
-            let Step::Action { kind: ActionKind::Copy | ActionKind::Move, settings } = step else { return None };
-            let folder = Reach::of(settings).folder.filter(|_| !step.passes_file_on())?;
-            let target = FilePath::parse(&format!("{}/file", folder.trim_matches('/'))).ok()?;
-            state.share_around(account, &target).filter(|share| !state.place(account, path.as_str()).is_within(share))
-        };
-        let shares_after = |index: usize| {
+    /// Whether this schedule selects the file, and puts it into a shared folder in which it does not lie yet.
+    pub(crate) fn sharing_of(&self, state: &State, account: &AccountName, path: &FilePath) -> Option<ShareOutlook> {
+        let sharing_after = |index: usize| {
             let later = self.steps.iter().enumerate().skip(index + 1);
-            let mut own = later.take_while(|(_, step)| step.kind() != "select" && **step != Step::OnFailure);
-            own.any(|(at, step)| share_of(step).is_some() && crate::runs::condition_of(&self.steps, at).is_none())
+            let own = later.take_while(|(_, step)| step.kind() != "select" && **step != Step::OnFailure);
+            let found = own.filter_map(|(at, step)| {
+                let sharing = step.sharing_of(state, account, path)?;
+                Some(if condition_of(&self.steps, at).is_some() { ShareOutlook::Possible } else { sharing })
+            });
+            found.max()
         };
-        self.reach_of(path, shares_after) == Some(Reached::BySchedule)
+        [ShareOutlook::Certain, ShareOutlook::Possible].into_iter().find(|sharing| {
+            self.reach_of(path, |index| sharing_after(index) == Some(*sharing)) == Some(Reached::BySchedule)
+        })
     }
 
     /// Whether a step passes on the files that the step at `index` has selected.

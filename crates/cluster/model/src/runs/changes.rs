@@ -125,7 +125,7 @@ pub(super) fn change_run(state: &mut State, command: &ChangeRun) -> Result<Outco
     // A guard that could not remember its files runs again after the release.
     let ends_step = ends_step && state.runs.hold(event.id).is_none_or(|hold| hold.continues_at > *step);
     let next_step = match change {
-        RunChange::SkipSteps => super::governed_steps(&event.route.steps, *step as usize).end as u32,
+        RunChange::SkipSteps => crate::routes::governed_steps(&event.route.steps, *step as usize).end as u32,
         _ => step.saturating_add(u32::from(ends_step)),
     };
     state.queue.continue_at_step(event.id, next_step);

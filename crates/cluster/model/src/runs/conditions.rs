@@ -1,37 +1,13 @@
-//! The steps that a later `when` governs, and the record of those that a run has skipped.
+//! The record of the conditional steps that a run has skipped.
 //!
 //! A worker tests the values. Only a condition that is not met reaches the log, and moves the event past its steps. A later attempt
 //! therefore never tests a condition again after a step has changed the files.
 
-use std::ops::Range;
-
 use super::Runs;
 use crate::outcome::Rejection;
 use crate::queue::EventRecord;
-use crate::routes::{ActionKind, Step};
+use crate::routes::{Step, condition_of, is_condition};
 use crate::state::State;
-
-/// Whether the step is a `when` that tests values, as opposed to the one that selects the route.
-pub fn is_condition(steps: &[Step], index: usize) -> bool {
-    let reads = |step: &Step| matches!(step, Step::Action { kind: ActionKind::Read, .. });
-    matches!(steps.get(index), Some(Step::When { .. })) && steps[..index].iter().any(reads)
-}
-
-fn ends_condition(step: &Step) -> bool {
-    matches!(step, Step::When { .. } | Step::OnFailure) || step.is_afterwards()
-}
-
-/// The positions of the steps that the `when` at `index` governs.
-pub fn governed_steps(steps: &[Step], index: usize) -> Range<usize> {
-    let first = index + 1;
-    first..first + steps.iter().skip(first).take_while(|step| !ends_condition(step)).count()
-}
-
-/// The position of the `when` that governs the step at `index`.
-pub fn condition_of(steps: &[Step], index: usize) -> Option<usize> {
-    let last = steps.get(..=index)?.iter().rposition(ends_condition)?;
-    (last < index && is_condition(steps, last)).then_some(last)
-}
 
 /// Whether the route passes files on, but only in steps for which `is_skipped` is true.
 pub fn skips_every_delivery(steps: &[Step], is_skipped: impl Fn(usize) -> bool) -> bool {

@@ -3,13 +3,12 @@
 use std::sync::Arc;
 
 use super::changes::end_failure_branch;
-use super::conditions::is_condition;
 use super::run::StepProgress;
 use crate::ids::TransferId;
 use crate::names::AccountName;
 use crate::outcome::Rejection;
 use crate::queue::{self, EventKind, EventRecord};
-use crate::routes::{Route, RouteInput, Step};
+use crate::routes::{Route, RouteInput, Step, is_condition};
 use crate::state::State;
 use crate::{ActionKind, NoCurrentRoute, NoSuchTransfer, WouldDeliverAgain, partners, transfers};
 

@@ -62,7 +62,7 @@ pub(crate) use branches::{
 };
 pub(crate) use changes::{begin_failure_branch, end_failure_branch, reserve};
 pub use command::{ChangeRun, PublishFile, RunCommand};
-pub use conditions::{condition_of, governed_steps, is_condition, skips_every_delivery};
+pub use conditions::skips_every_delivery;
 pub use current_route::is_current_route_of;
 pub(crate) use current_route::retry_with_current_route;
 pub use deliveries::{DELIVERIES_MAX, Deliveries, DeliveryState, SendFollowUp};

@@ -383,6 +383,23 @@ fn a_release_covers_only_the_destinations_that_its_hold_has_listed() {
 }
 
 #[test]
+fn a_release_does_not_cover_a_route_that_was_added_during_its_hold() {
+    let mut state = cluster(guarded_with(send()));
+    apply(&mut state, [from_copies(1)]);
+    let id = payment(&mut state, 1);
+    assert!(!deliver(&mut state, id));
+
+    let added = crate::golden::command_step(true, false);
+    let steps = vec![action(ActionKind::Schedule), action(ActionKind::Select), added.clone()];
+    apply(&mut state, [route("a", "file.scheduled.s", steps)]);
+    let mut state = reloaded(&state);
+    assert!(release(&mut state, id, 1) && deliver(&mut state, id));
+
+    let id = batch(&mut state, added);
+    assert!(gate::is_closed(&state, event(&state, id), 2, 0));
+}
+
+#[test]
 fn a_released_upload_is_held_again_before_a_later_run_takes_it_elsewhere() {
     let mut state = cluster(guarded_with(send()));
     apply(&mut state, [from_copies(1)]);

@@ -132,14 +132,22 @@ fn an_account_and_its_share_are_one_destination() {
             }
             assert!(finishes(&mut state, id, &changes), "{is_share_first}");
         }
-        assert_eq!(so_far(&state).total.delivered_again.count, 1, "{is_share_first}");
+        let result = so_far(&state);
+        assert_eq!(result.total.delivered_again.count, 1, "{is_share_first}");
+        assert!(result.exceptions.iter().all(|one| one.earlier.is_none() && !one.reason.contains("repeats transfer")));
     }
 }
 
 #[test]
 fn a_guarded_file_is_open_until_its_schedule_has_shared_it() {
-    for (kind, moves) in [(ActionKind::Copy, false), (ActionKind::Move, true)] {
-        let settings = format!(r#"{{"type":"{}","folder":"out"}}"#, action(kind).kind());
+    for (kind, folder, target) in [
+        (ActionKind::Copy, "out", "out/x"),
+        (ActionKind::Move, "out", "out/x"),
+        (ActionKind::Rename, "{folder}/out", "out/x"),
+        (ActionKind::Copy, "{part:1}", "out/x"),
+        (ActionKind::Copy, "{part:1}", "outside/x"),
+    ] {
+        let settings = format!(r#"{{"type":"{}","folder":"{folder}"}}"#, action(kind).kind());
         let step = Step::Action { kind, settings };
         let mut state = sharing(vec![action(ActionKind::Guard)]);
         let steps = vec![action(ActionKind::Schedule), action(ActionKind::Select), step.clone()];
@@ -149,7 +157,7 @@ fn a_guarded_file_is_open_until_its_schedule_has_shared_it() {
         assert_eq!(counts(&so_far(&state)), [0, 1, 0, 0, 0, 1]);
 
         let id = batch(&mut state, step);
-        assert!(finishes(&mut state, id, &[place(&["out/x"], moves)]));
+        assert!(finishes(&mut state, id, &[place(&[target], kind != ActionKind::Copy)]));
         assert_eq!(counts(&so_far(&state)), [0, 1, 1, 0, 0, 0]);
     }
 }
