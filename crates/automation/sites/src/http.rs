@@ -17,6 +17,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::{Body, Client, ClientBuilder, RequestBuilder, Response, StatusCode};
 use roxmltree::Node;
 
+use crate::api::UploadTurns;
 use crate::edge_http::EdgeRoute;
 use crate::edges::{self, destination_of_url};
 use crate::error::{Result, SiteError};
@@ -42,6 +43,7 @@ struct SiteHttpClients {
 pub(crate) struct Http {
     clients: Mutex<SiteHttpClients>,
     pub pause: AskedPause,
+    pub upload_turns: UploadTurns,
     /// The server has accepted an upload since the last refusal of a file.
     has_accepted: AtomicBool,
     timeout: Duration,
@@ -53,6 +55,7 @@ impl Http {
         Ok(Self {
             clients: Mutex::new(Self::build(config, timeout, connections)?),
             pause: AskedPause::default(),
+            upload_turns: UploadTurns::default(),
             has_accepted: AtomicBool::default(),
             timeout,
             connections,

@@ -1,7 +1,13 @@
 //! An HTTP API: it takes a file in one request, and serves fixed addresses. It lists nothing and shows no file that it has taken, so only
 //! the answer to a request tells its outcome.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `access` | checks of the path and the login |
+//! | `upload_turns` | one upload at a time until the secret is accepted |
 
 mod access;
+mod upload_turns;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -21,6 +27,8 @@ use crate::protocol::{FolderEntries, Incoming, ObjectSite, SiteProtocol, StagedP
 use crate::site::SiteContext;
 use crate::throttle::{authentic_contents, reporting, signalling, within};
 use crate::{CommitOutcome, Delivery, RemoteFile, Source};
+
+pub(crate) use upload_turns::UploadTurns;
 
 /// The headers that no setting may name.
 pub(crate) const OWN_HEADERS: [&str; 6] =
@@ -199,7 +207,6 @@ impl ObjectSite for ApiClient {
         source: &'a dyn Source,
     ) -> BoxFuture<'a, Result<Option<String>>> {
         Box::pin(async move {
-            self.check_pause()?;
             let (request, around) = self.upload_request(delivery);
             let [head, tail] = &around;
             let upload = |request| async move {
@@ -209,8 +216,16 @@ impl ObjectSite for ApiClient {
                 let length = delivery.length + (head.len() + tail.len()) as u64;
                 reporting(source, &signal, self.site.http.upload(request, length, pieces)).await
             };
-            let answer = async { self.verdict(with_token(&self.site, request, upload).await?, &delivery.path).await };
-            match answer.await {
+            let answer = Box::pin(async {
+                self.check_pause()?;
+                self.verdict(with_token(&self.site, request, upload).await?, &delivery.path).await
+            });
+            let answer = if self.site.config.secret.is_empty() {
+                answer.await
+            } else {
+                self.site.http.upload_turns.run(self.site.timeout, answer).await
+            };
+            match answer {
                 Err(SiteError::Interrupted(why)) if !self.site.config.settings.idempotent => {
                     Err(SiteError::Unconfirmed(format!(
                         "{why}; ask the partner about the request with the Idempotency-Key {}",
