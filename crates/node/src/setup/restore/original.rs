@@ -82,3 +82,28 @@ impl OriginalCluster {
         Ok(dir.remove(&note_file(dir))?)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::Value;
+
+    use super::*;
+
+    const GOLDEN_V1: &str =
+        r#"{"format_version":1,"cluster_id":"0000000000000000000000000000002a","members":[[2,"two.example:7000"]]}"#;
+
+    #[test]
+    fn the_note_keeps_its_first_format() {
+        let folder = tempfile::tempdir().unwrap();
+        let dir = DataDir::new(folder.path());
+        let path = folder.path().join("original.json");
+        std::fs::write(&path, GOLDEN_V1).unwrap();
+
+        let original: OriginalCluster = dir.read_versioned(&note_file(&dir), FORMAT_VERSION).unwrap().unwrap();
+        assert_eq!(original.members, [(NodeId(2), "two.example:7000".to_owned())]);
+
+        original.leave_note(&dir).unwrap();
+        let written: Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
+        assert_eq!(written, serde_json::from_str::<Value>(GOLDEN_V1).unwrap());
+    }
+}
