@@ -10,7 +10,7 @@ use flotilla_model::{
     administrators,
 };
 
-use super::new_password::{check_hash_unused, check_keeps_makers, hash_chosen, recent_hashes};
+use super::new_password::{check_hash_unknown, check_hash_unused, check_keeps_makers, hash_chosen, recent_hashes};
 use super::{MakeCommand, amend, changed, done, if_version, login_state, name_in_path, page_size, settings_check};
 use crate::Admin;
 use crate::error::ApiError;
@@ -223,7 +223,15 @@ pub(super) async fn hash(
         (None, Some(hash)) => {
             let recent = recent_hashes(admin, recent).await?;
             let state = admin.view().state;
-            check_hash_unused(&recent, state.partners.login_row(name).and_then(|row| row.password.hash()), hash)?;
+            let current = state.partners.login_row(name).and_then(|row| row.password.hash());
+            check_hash_unused(&recent, current, hash)?;
+            if is_meant(&state) {
+                let owner = LoginName::Partner(name.clone());
+                let credential = caller.credential.to_string();
+                let known =
+                    flotilla_model::grants::passwords_known_to_others(&state, &owner, &caller.name, &credential);
+                check_hash_unknown(&known, current, hash)?;
+            }
             Ok(Some(hash.clone()))
         }
         (None, None) => Ok(None),

@@ -56,6 +56,13 @@ pub(crate) fn invitation(state: &State, by: &str, account: &AccountName, login: 
     })
 }
 
+/// The refusal of an invitation whose sender has not named the address.
+pub(crate) fn unconfirmed_address(login: &AccountName, address: &str) -> ApiError {
+    let detail = format!("former staff have set or invited the address {address} of {login}, and may read its mail");
+    ApiError::new(Code::WrongState, detail)
+        .remedy(format!("ask the partner for the address, then run 'flotilla account invite {login} --to ADDRESS'"))
+}
+
 /// The change that must precede the invitation: a new account, or a new address.
 fn preparation(state: &State, name: &AccountName, request: &InvitationRequest) -> Result<Option<PutAccount>, ApiError> {
     let to = request.to.as_deref().map(str::trim);
@@ -96,6 +103,9 @@ async fn invite(
     if request.new_account.is_none() {
         logins::require(&state, &scope, &login)?;
         scope.require_administers(&account)?;
+        if let Some(address) = grants::address_from_leaver(&state, &login).filter(|_| request.to.is_none()) {
+            return Err(unconfirmed_address(&login, &address));
+        }
     }
     grants::check_available(&state)?;
     if request.lifetime_s.is_some_and(|seconds| !LIFETIMES_S.contains(&seconds)) {

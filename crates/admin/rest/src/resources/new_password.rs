@@ -31,8 +31,13 @@ pub(super) async fn check_keeps_makers(
     password: &str,
 ) -> Result<(), ApiError> {
     let credential = caller.credential.to_string();
-    let known = grants::password_known_to_others(&admin.view().state, owner, &caller.name, &credential);
-    match admin.parts().passwords.check_unused(known.into_iter().collect(), password).await {
+    let known = grants::passwords_known_to_others(&admin.view().state, owner, &caller.name, &credential);
+    require_unknown(admin.parts().passwords.check_unused(known, password).await)
+}
+
+/// Judges a comparison with the passwords that other staff have set.
+pub(super) fn require_unknown(comparison: Result<(), CredentialError>) -> Result<(), ApiError> {
+    match comparison {
         Err(error @ CredentialError::UsedBefore) => {
             Err(ApiError::from(error).remedy("another administrator knows this password: choose a new one"))
         }
@@ -57,6 +62,16 @@ pub(super) fn check_hash_unused(recent: &[String], current: Option<&str>, hash: 
     if current != Some(hash) && !recent.is_empty() {
         let error = ApiError::invalid("password_hash", "a hash does not show whether its password was used recently");
         return Err(error.remedy("give the password itself, or omit the hash to keep the current password"));
+    }
+    Ok(())
+}
+
+/// Like [`check_hash_unused`], for the passwords that other staff have set.
+pub(super) fn check_hash_unknown(known: &[String], current: Option<&str>, hash: &str) -> Result<(), ApiError> {
+    if current != Some(hash) && !known.is_empty() {
+        let reason = "another administrator has set a password for this login, and a hash does not show whether it is the same one";
+        return Err(ApiError::invalid("password_hash", reason)
+            .remedy("give the password itself, invite the login, or omit the hash to keep the current password"));
     }
     Ok(())
 }

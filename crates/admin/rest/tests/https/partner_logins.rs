@@ -107,6 +107,10 @@ async fn a_login_that_a_leaver_closes_is_reported_until_an_administrator_decides
     dora.put_account("ann", &document(json!({"password": "violet tractor marmalade"})), None).await.unwrap();
     assert_eq!(states(&root, "ann").await, [LoginState::Enabled]);
     assert!(root.administrator("dora").await.unwrap().if_disabled.concat().contains("password of ann"));
+    let password = flotilla_credentials::random_password().unwrap();
+    let hash = flotilla_credentials::hash_generated_password(&password).unwrap();
+    let hashed = root.put_account("ann", &document(json!({"password_hash": hash})), None).await;
+    assert!(hashed.unwrap_err().to_string().contains("another administrator has set"));
 
     let demotion = root.put_administrator("dora", &document(json!({"role": "auditor"}))).await.unwrap();
     let removal = root.delete_administrator("dora").await.unwrap();

@@ -7,7 +7,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::administrator::Administrator;
-use crate::grants::{CredentialMaker, OwnedKind, refused_with};
+use crate::grants::{CredentialMaker, OwnedKind, ReplacedPassword, refused_with};
 use crate::legacy;
 use crate::named::is_default;
 use crate::names::LoginName;
@@ -41,6 +41,9 @@ pub struct PasswordRecord {
     /// The makers of the credential with which an SSH key was added, by fingerprint. They outlast that credential.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) key_makers: BTreeMap<String, CredentialMaker>,
+    /// The earlier passwords that staff have set for a partner, newest first.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) replaced: Vec<ReplacedPassword>,
 }
 
 impl fmt::Debug for PasswordRecord {
@@ -114,6 +117,7 @@ impl PasswordPolicy {
                 former: self.recent(password, record),
                 maker: None,
                 key_makers: record.key_makers.clone(),
+                replaced: record.replaced.clone(),
             },
         };
         record.former.truncate(self.history.saturating_sub(1));

@@ -9,7 +9,7 @@ use super::{LOCAL_CREDENTIAL, scim_holders};
 use crate::administrators::{Administrator, AdministratorRole, administrator_named};
 use crate::author::{Author, EMERGENCY_CREDENTIAL, LOCAL_CREATOR};
 use crate::command::Command;
-use crate::grants::CredentialMaker;
+use crate::grants::{CredentialMaker, REPLACED_PASSWORDS_MAX};
 use crate::ids::Sha256;
 use crate::names::AccountName;
 use crate::password::Password;
@@ -55,6 +55,9 @@ impl Keyholders {
 pub(crate) struct Sharing {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     password: Option<GivenPassword>,
+    /// The passwords that staff had set before that one, newest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    replaced: Vec<GivenPassword>,
     /// The tokens and certificates that were created with a shared credential, by their names in the audit log.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     credentials: BTreeMap<String, Keyholders>,
@@ -64,7 +67,7 @@ pub(crate) struct Sharing {
     makers: BTreeMap<String, BTreeSet<String>>,
 }
 
-/// The last password that somebody else has set. It stays after the owner has replaced it, so that nobody can return to it.
+/// A password that somebody else has set. It stays after the owner has replaced it, so that nobody can return to it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct GivenPassword {
@@ -268,17 +271,16 @@ pub(crate) fn co_makers(state: &State, caller: &str, credential: &str) -> Vec<Cr
     makers.into_iter().filter(|maker| maker.name != caller && maker.name != LOCAL_CREATOR).collect()
 }
 
-/// The hash of the last password that staff have set for `owner`, if it would lose an author when `caller` entered it again.
-pub(crate) fn password_from_others(
-    state: &State,
-    owner: &AccountName,
-    caller: &str,
-    credential: &str,
-) -> Option<String> {
-    let given = state.administrators.get(owner)?.sharing.password.as_ref().filter(|_| keeps_password_authors(state))?;
+/// The hashes of the passwords that staff have set for `owner`, and that would lose an author if `caller` entered them again.
+pub(crate) fn passwords_from_others(state: &State, owner: &AccountName, caller: &str, credential: &str) -> Vec<String> {
+    let Some(row) = state.administrators.get(owner).filter(|_| keeps_password_authors(state)) else {
+        return Vec::new();
+    };
     let authors =
         if caller == owner.as_str() { Keyholders::named(caller) } else { keyholders_of(state, caller, credential) };
-    if given.by.names.is_subset(&authors.names) { None } else { given.password.hash().map(str::to_owned) }
+    let given = row.sharing.password.iter().chain(&row.sharing.replaced);
+    let from_others = given.filter(|one| !one.by.names.is_subset(&authors.names));
+    from_others.filter_map(|one| one.password.hash()).map(str::to_owned).collect()
 }
 
 /// Records who has seen the password, token or certificate that a command has just stored. `recorded` has the author's keyholders from
@@ -312,6 +314,11 @@ pub(super) fn note_sharing(state: &mut State, by: Author<'_>, recorded: Option<K
             let set_ms = state.header.clock_ms;
             let outlasts_replacement =
                 name_of(by).is_some() && state.approvals.policy().is_some() && keeps_password_authors(state);
+            let from_staff = sharing.password.take().filter(|given| !given.by.names.is_empty());
+            if let Some(replaced) = from_staff.filter(|_| keeps_password_authors(state)) {
+                sharing.replaced.insert(0, replaced);
+                sharing.replaced.truncate(REPLACED_PASSWORDS_MAX);
+            }
             sharing.password = Some(GivenPassword { password, by: holders, set_ms, outlasts_replacement });
         }
         Some(credential) => {

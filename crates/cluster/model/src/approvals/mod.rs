@@ -64,7 +64,7 @@ pub use effects::{EffectKind, StaffEffect, effects_of, shares_in_words};
 pub use file_decisions::{RequestedWork, destinations_ahead, requested_work};
 pub(crate) use gate::{complete_old_policy, expire_requests, gated, requested_ms_of};
 pub use held_change::remarks_on_request;
-pub(crate) use keyholders::{Sharing, co_makers, keeps_password_authors, password_from_others};
+pub(crate) use keyholders::{Sharing, co_makers, keeps_password_authors, passwords_from_others};
 pub use keyholders::{has_two_people, shared_credentials};
 pub use kinds::{ChangeKind, kinds_of_change};
 pub(crate) use lock_outs::is_lock_out;

@@ -5,10 +5,13 @@ use serde::{Deserialize, Serialize};
 use super::left_behind::refuses_left_credentials;
 use super::makers::role_covers;
 use crate::administrators::administrator_named;
-use crate::approvals::{co_makers, password_from_others};
+use crate::approvals::{co_makers, passwords_from_others};
 use crate::author::{Author, LOCAL_CREATOR};
 use crate::names::LoginName;
-use crate::{AccountName, Feature, State};
+use crate::{Account, AccountName, Feature, PasswordRecord, State};
+
+/// The number of replaced passwords from staff that a login remembers. Each costs one hash when a password is chosen.
+pub(crate) const REPLACED_PASSWORDS_MAX: usize = 24;
 
 /// The person who has set a credential.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -67,14 +70,40 @@ impl CredentialMaker {
     }
 }
 
-/// The hash of a password that `caller` may not enter again, because a person who knows it would no longer be among its makers.
-pub fn password_known_to_others(state: &State, owner: &LoginName, caller: &str, credential: &str) -> Option<String> {
+/// A partner's earlier password, which its makers may still know.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ReplacedPassword {
+    hash: String,
+    maker: CredentialMaker,
+}
+
+impl ReplacedPassword {
+    fn of(row: &Account) -> Option<Self> {
+        let maker = row.password_record.maker.as_deref()?.clone();
+        Some(Self { hash: row.password.hash()?.to_owned(), maker })
+    }
+}
+
+/// Adds the password of `old` to the record of its replacement, if staff have set it.
+pub(crate) fn remember_replaced_password(state: &State, old: &Account, record: &mut PasswordRecord) {
+    if let Some(replaced) = ReplacedPassword::of(old).filter(|_| refuses_left_credentials(state)) {
+        record.replaced.insert(0, replaced);
+        record.replaced.truncate(REPLACED_PASSWORDS_MAX);
+    }
+}
+
+/// The hashes of the passwords that `caller` may not enter again, because a person who knows one would no longer be among its makers.
+pub fn passwords_known_to_others(state: &State, owner: &LoginName, caller: &str, credential: &str) -> Vec<String> {
     let row = match owner {
-        LoginName::Administrator(name) => return password_from_others(state, name, caller, credential),
-        LoginName::Partner(name) => state.partners.login_row(name)?,
+        LoginName::Administrator(name) => return passwords_from_others(state, name, caller, credential),
+        LoginName::Partner(name) => state.partners.login_row(name),
     };
-    let maker = row.password_record.maker.as_ref().filter(|_| refuses_left_credentials(state))?;
+    let Some(row) = row.filter(|_| refuses_left_credentials(state)) else { return Vec::new() };
+
     let others = co_makers(state, caller, credential);
     let stays = |person: &CredentialMaker| person.name == caller || others.iter().any(|one| one.name == person.name);
-    if maker.people().all(stays) { None } else { row.password.hash().map(str::to_owned) }
+    let current = ReplacedPassword::of(row);
+    let given = current.iter().chain(&row.password_record.replaced);
+    given.filter(|one| !one.maker.people().all(stays)).map(|one| one.hash.clone()).collect()
 }

@@ -25,11 +25,11 @@ fn may_still_invite(state: &State, grant: &Grant) -> bool {
     has_right && !may_be_from_leaver(state, grant)
 }
 
-/// Whether the inviter has set the invited address with a credential from a leaver.
+/// Whether a leaver has set the invited address, or the credential with which it was set.
 fn may_be_from_leaver(state: &State, grant: &Grant) -> bool {
     let row = grant.invitation().and_then(|invitation| state.partners.login_row(&invitation.login));
-    let maker = row.and_then(|row| row.contact_maker.as_ref()).filter(|maker| maker.name == grant.maker);
-    maker.is_some_and(|maker| maker.co_makers.iter().any(|person| person.has_left(state, Some(&grant.account))))
+    let maker = row.and_then(|row| row.contact_maker.as_ref());
+    maker.is_some_and(|maker| maker.people().any(|person| person.has_left(state, Some(&grant.account))))
 }
 
 fn orphans_among<'a>(state: &State, grants: impl Iterator<Item = (GrantId, &'a Grant)>) -> Vec<GrantId> {
@@ -73,7 +73,8 @@ pub(super) fn review_delegates_of(state: &mut State, account: &AccountName) {
     let is_delegate =
         |name: &str| administrator_named(state, name).is_some_and(|row| row.role == AdministratorRole::Delegate);
     let of_logins = state.grants.starting_at(account, Some(AccountName::lowest()));
-    let orphans = orphans_among(state, of_logins.filter(|(_, grant)| is_delegate(&grant.maker)));
+    let affected = of_logins.filter(|(_, grant)| is_delegate(&grant.maker) || may_be_from_leaver(state, grant));
+    let orphans = orphans_among(state, affected);
     cancel_orphans(state, orphans);
     let resets = orphaned_resets(state, state.grants.starting_at(account, Some(AccountName::lowest())));
     resets.into_iter().for_each(|id| end(state, id, GrantEnd::Cancelled));
@@ -99,6 +100,12 @@ pub(super) fn leaver_behind_address(state: &State, name: &AccountName) -> Option
     let (_, grant) = state.grants.invitation_of(&login.account.name, name)?;
     let is_orphaned = grant.uses == 0 && grant.invitation().is_some_and(|invitation| invitation.is_orphaned);
     (is_orphaned && address.eq_ignore_ascii_case(&grant.recipient)).then(|| grant.maker.clone())
+}
+
+/// The login's address, if it may be a leaver's own.
+pub fn address_from_leaver(state: &State, name: &AccountName) -> Option<String> {
+    leaver_behind_address(state, name)?;
+    state.login(name)?.mail().map(str::to_owned)
 }
 
 impl Grant {

@@ -64,7 +64,10 @@ pub(crate) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
     let old = old.as_ref();
     let former =
         old.map(|old| (if command.is_same_password { &password } else { &old.password }, &old.password_record));
-    let password_record = administrators::partner_password_policy(state).record(former, &password, *now_ms);
+    let mut password_record = administrators::partner_password_policy(state).record(former, &password, *now_ms);
+    if let Some(old) = old.filter(|old| !command.is_same_password && old.password != password) {
+        crate::grants::remember_replaced_password(state, old, &mut password_record);
+    }
     let account = Account {
         name: name.clone(),
         password_record,

@@ -113,7 +113,7 @@ pub(crate) async fn hash_chosen(
     let mut recent = administrators::recent_account_passwords(state, login.row);
     let owner = flotilla_model::reviews::LoginName::Partner(login.name().clone());
     let author = format!("partner {}", login.name());
-    recent.extend(flotilla_model::grants::password_known_to_others(state, &owner, &author, "password"));
+    recent.extend(flotilla_model::grants::passwords_known_to_others(state, &owner, &author, "password"));
     context.passwords.check_unused(recent, password).await.map_err(unfit)?;
     context.passwords.hash(password).await.map_err(unfit)
 }

@@ -8,7 +8,8 @@ use serde_json::Value;
 use super::item::Fields;
 use super::plan::{Planner, in_words};
 use super::reader::Entry;
-use crate::resources::grants::invitation;
+use crate::error::ApiError;
+use crate::resources::grants::{invitation, unconfirmed_address};
 use crate::server::now_ms;
 
 const KEY: &str = "invite";
@@ -37,6 +38,9 @@ impl Planner<'_> {
             Some(_) if has_credential => return Some(()),
             Some((status, true)) => format!("has no password or key, and its invitation is {}", status.name()),
             None | Some((_, false)) => {
+                if let Err(error) = self.check_invited_address(name) {
+                    return self.fail(entry, KEY, in_words(error));
+                }
                 let change = KeyChange { key: KEY.to_owned(), old: None, new: Some(format!("a mail to {address}")) };
                 let result = self.put(&entry.item, invitation(&self.state, self.author, &account, name), vec![change]);
                 return result.map_or_else(|error| self.fail(entry, KEY, in_words(error)), Some);
@@ -46,6 +50,16 @@ impl Planner<'_> {
             .warnings
             .push(format!("{}.{KEY}: {name} {remark}; 'flotilla account invite {name}' sends one", entry.item));
         Some(())
+    }
+
+    /// Refuses an address that may be a leaver's own, unless the plan has replaced it.
+    pub(super) fn check_invited_address(&self, name: &AccountName) -> Result<(), ApiError> {
+        let Some(address) = grants::address_from_leaver(&self.admin.view().state, name) else { return Ok(()) };
+        let planned = self.state.login(name).and_then(|login| login.mail());
+        if planned.is_some_and(|planned| planned.eq_ignore_ascii_case(&address)) {
+            return Err(unconfirmed_address(name, &address));
+        }
+        Ok(())
     }
 
     /// The file that has invited a partner cannot know the OpenPGP key that the partner has given since. Only `prune` removes that key.

@@ -91,9 +91,10 @@ async fn apply(
     let before = std::sync::Arc::clone(&state);
     let handle = Admin::clone(&admin);
     let author = caller.name.clone();
+    let credential = caller.credential.to_string();
     let batch = u128::from_le_bytes(random_bytes()?);
     let planning = web::block(move || {
-        let (commands, report, after) = plan::plan(&handle, &state, &author, &request)?;
+        let (commands, report, after) = plan::plan(&handle, &state, &author, &credential, &request)?;
         super::settings_check::check_new_accounts_in(&state, &commands)?;
         audit::check_holds(&state, &commands)?;
         if !dry_run {

@@ -3,9 +3,10 @@
 use flotilla_api::account_settings::{HasSettings, ValueKind, use_stored_spelling};
 use flotilla_api::{AccountChange, GroupChange, PartnerLoginChange, from_ms, to_ms};
 use flotilla_credentials::{check_hash, is_of_other_kind};
+use flotilla_model::reviews::LoginName;
 use flotilla_model::{
     AccountName, ChangeSshAccess, Command, GroupName, Integration, LoginOf, Password, PutAccount, PutIntegration,
-    PutPartnerGroup, SshAccessChange, SshKey, StoredSetting, administrators,
+    PutPartnerGroup, SshAccessChange, SshKey, StoredSetting, administrators, grants,
 };
 use flotilla_ssh_keys::NewKeys;
 use serde::Deserialize;
@@ -188,9 +189,15 @@ impl Planner<'_> {
             .row_of(entry, name)
             .map(|row| administrators::recent_account_passwords(&self.state, row))
             .unwrap_or_default();
+        let owner = LoginName::Partner(name.clone());
+        let known = self
+            .row_of(entry, name)
+            .map(|_| grants::passwords_known_to_others(&self.state, &owner, self.author, self.credential))
+            .unwrap_or_default();
         if key == "password_hash" {
             self.check(entry, check_hash(&text))?;
             self.check(entry, new_password::check_hash_unused(&recent, stored.as_deref(), &text))?;
+            self.check(entry, new_password::check_hash_unknown(&known, stored.as_deref(), &text))?;
             // Without the password, nothing tells whether the two hashes belong to the same one.
             if is_of_other_kind(&text) && stored.as_deref().is_some_and(|stored| !is_of_other_kind(stored)) {
                 self.report.warnings.push(format!(
@@ -212,6 +219,7 @@ impl Planner<'_> {
         let weakness = flotilla_credentials::weakness(&text, name.as_str());
         self.report.warnings.extend(weakness.map(|why| format!("{}.password: easy to guess: {why}", entry.item)));
         self.check(entry, wait(passwords.check_unused(recent, &text)))?;
+        self.check(entry, new_password::require_unknown(wait(passwords.check_unused(known, &text))))?;
         // Hashing is slow, and a plan that is never committed needs no real hash.
         if self.request.dry_run || !self.errors.is_empty() {
             return Some(Some(String::new()));

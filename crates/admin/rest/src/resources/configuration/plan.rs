@@ -16,6 +16,8 @@ use crate::error::ApiError;
 pub(super) struct Planner<'a> {
     pub(super) admin: &'a Admin,
     pub(super) author: &'a str,
+    /// The author's credential, as the audit log names it.
+    pub(super) credential: &'a str,
     pub(super) request: &'a ConfigurationRequest,
     /// The SSH keys that partners have added or removed themselves are left alone.
     pub(super) keeps_partner_keys: bool,
@@ -36,6 +38,7 @@ pub(super) fn plan(
     admin: &Admin,
     state: &State,
     author: &str,
+    credential: &str,
     request: &ConfigurationRequest,
 ) -> Result<(Vec<Command>, ConfigurationReport, State), ApiError> {
     let Contents { mut entries, errors, keeps_partner_keys } =
@@ -45,7 +48,7 @@ pub(super) fn plan(
     if !exposed.is_empty() {
         return Err(refusal(request, exposed));
     }
-    let mut planner = Planner::new(admin, state, author, request);
+    let mut planner = Planner::new(admin, state, author, credential, request);
     planner.keeps_partner_keys |= keeps_partner_keys;
     planner.errors = errors;
     planner.keep_waves(&mut entries);
@@ -101,10 +104,17 @@ pub(super) fn new_secret(key: &str, replaces: bool) -> KeyChange {
 
 /// The methods that return an `Option` have recorded an error if they return `None`.
 impl<'a> Planner<'a> {
-    pub(super) fn new(admin: &'a Admin, state: &State, author: &'a str, request: &'a ConfigurationRequest) -> Self {
+    pub(super) fn new(
+        admin: &'a Admin,
+        state: &State,
+        author: &'a str,
+        credential: &'a str,
+        request: &'a ConfigurationRequest,
+    ) -> Self {
         Self {
             admin,
             author,
+            credential,
             request,
             keeps_partner_keys: request.keep_partner_keys,
             state: state.clone(),

@@ -153,12 +153,13 @@ pub async fn save(
     let dry_run = request.dry_run;
     let handle = Admin::clone(&admin);
     let author = caller.name.clone();
+    let credential = caller.credential.to_string();
     let planning = web::block(move || {
         let former = stored_set_up(&state, &handle.parts().secrets, &name);
         restore_withheld(&mut request.set_up, &scope.shown(&state, former.clone()), &former);
         check_request(&state, &scope, &name, [&former, &request.set_up]).map_err(|error| vec![error])?;
-        let (commands, report) =
-            plan(&handle, &state, &author, &name, &former, request).map_err(|errors| scope.shown(&state, errors))?;
+        let (commands, report) = plan(&handle, &state, &author, &credential, &name, &former, request)
+            .map_err(|errors| scope.shown(&state, errors))?;
         let batch = batch_of(&state, &scope, &commands).map_err(|error| vec![error])?;
         Ok::<_, Vec<ApiError>>((batch, scope.shown(&state, report)))
     });
@@ -328,6 +329,7 @@ fn plan(
     admin: &Admin,
     state: &State,
     author: &str,
+    credential: &str,
     name: &AccountName,
     former: &PartnerSetUp,
     SetUpRequest { set_up, invite, dry_run }: SetUpRequest,
@@ -346,7 +348,7 @@ fn plan(
         switched.map(|kind| (kind.clone(), set_up.shared_routes.contains(kind))).collect();
     let Differences { entries, paths, secrets } = Differences::of(name, former, set_up).map_err(|error| vec![error])?;
     let request = ConfigurationRequest { values: secrets, dry_run, keep_partner_keys: true, ..Default::default() };
-    let mut planner = Planner::new(admin, state, author, &request);
+    let mut planner = Planner::new(admin, state, author, credential, &request);
     // Removals come first, because they make room within the limits of an account.
     gone.iter()
         .try_for_each(|item| planner.remove(item))
@@ -389,7 +391,9 @@ impl Planner<'_> {
     }
 
     fn invite_login(&mut self, name: &AccountName, login: &str) -> Result<(), ApiError> {
-        let command = grants::invitation(&self.state, self.author, name, &typed_name(login)?);
+        let login: AccountName = typed_name(login)?;
+        self.check_invited_address(&login)?;
+        let command = grants::invitation(&self.state, self.author, name, &login);
         self.put_action(&Item::new(Section::Accounts, name.as_str()), command)
     }
 }

@@ -352,7 +352,7 @@ fn only_its_authors_may_enter_a_password_again() {
         (flotilla_model::reviews::LoginName::Partner(name("a")), "partner a"),
         (flotilla_model::reviews::LoginName::Administrator(name("bob")), "bob"),
     ] {
-        let is_refused = |who| grants::password_known_to_others(&state, &owner, who, "password").is_some();
+        let is_refused = |who| !grants::passwords_known_to_others(&state, &owner, who, "password").is_empty();
         assert_eq!(["ada", "local", own_name].map(is_refused), [false, true, true]);
     }
 }
@@ -370,4 +370,42 @@ fn credentials_that_were_set_with_a_leavers_password_are_the_leavers() {
     let mut bytes = Vec::new();
     state.encode_snapshot(&mut bytes).unwrap();
     assert!(String::from_utf8_lossy(&bytes).contains(r#""co_makers":[{"name":"ada","known_ms":"#));
+}
+
+#[test]
+fn a_password_from_staff_is_remembered_after_its_replacement() {
+    let mut state = team(true);
+    apply(&mut state, [set_text(parameter_names::REFUSE_LEAVER_CREDENTIALS, "true")]);
+    let own = PutAccount { password: Some(Password::Hash("own".to_owned())), ..PutAccount::new(name("a"), CREATED_MS) };
+    apply(&mut state, [attributed("password", &password_of_a()), Command::Partners(PutAccount(own))]);
+    apply(&mut state, [administrator("dee", AdministratorRole::Administrator)]);
+    apply(&mut state, [made_by("dee", "password", &administrator("bob", AdministratorRole::Administrator))]);
+
+    let partner = flotilla_model::reviews::LoginName::Partner(name("a"));
+    let colleague = flotilla_model::reviews::LoginName::Administrator(name("bob"));
+    assert_eq!(grants::passwords_known_to_others(&state, &partner, "dee", "password"), ["given"]);
+    assert!(grants::passwords_known_to_others(&state, &partner, "ada", "password").is_empty());
+    assert_eq!(grants::passwords_known_to_others(&state, &colleague, "dee", "password").len(), 1);
+
+    let mut bytes = Vec::new();
+    state.encode_snapshot(&mut bytes).unwrap();
+    let stored = String::from_utf8_lossy(&bytes);
+    assert!(stored.contains(r#""replaced":[{"hash":"given","maker":{"name":"ada","#));
+    assert!(stored.contains(r#""replaced":[{"password":"#));
+}
+
+#[test]
+fn a_colleagues_invitation_ends_with_the_maker_of_its_address() {
+    let mut state = cluster();
+    apply(&mut state, ["ada", "bob"].map(|who| administrator(who, AdministratorRole::Administrator)));
+    apply(&mut state, [attributed("password", &contact("a", "own@example.org"))]);
+    let mut invitation = invite("a");
+    if let Command::Grants(Invite { by, .. }) = &mut invitation {
+        "bob".clone_into(by);
+    }
+    let id = entered(&mut state, &invitation, 1);
+
+    apply(&mut state, [removal("ada")]);
+    assert_eq!(status(&state, id), GrantStatus::Cancelled);
+    assert_eq!(grants::address_from_leaver(&state, &name("a")).as_deref(), Some("own@example.org"));
 }
