@@ -95,6 +95,8 @@ impl Consensus {
             let rejected = || Applied { index: view.index, outcome: Err(rejection.clone()) };
             return Ok(commands.iter().map(|_| rejected()).collect());
         }
+        // The view would keep an old state alive until the commit.
+        drop(view);
         self.inner.proposer.propose(commands).await
     }
 

@@ -108,6 +108,8 @@ pub(super) fn change_run(state: &mut State, command: &ChangeRun) -> Result<Outco
         *state = before;
         return Err(rejection);
     }
+    // Rows that the two states share would be copied for each further change.
+    drop(before);
     note_facts(state, &event, *step, change);
     let ends_step = matches!(
         change,
