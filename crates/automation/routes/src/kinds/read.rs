@@ -1,5 +1,7 @@
 //! The `read` step. The rules for its place in a route are in `reading`.
 
+use std::sync::Arc;
+
 use flotilla_model::{Feature, NameRegex, NamedValues, Release, WorkFile};
 use flotilla_settings::{SettingError, VARIABLE_NAME_BYTES_MAX, is_variable_name};
 use flotilla_text::Charset;
@@ -52,7 +54,7 @@ pub enum ValueSource {
 
 /// The settings of a `read` step, ready for use.
 pub enum ValueReader {
-    Name(NameRegex),
+    Name(Arc<NameRegex>),
     Contents(Reading),
 }
 

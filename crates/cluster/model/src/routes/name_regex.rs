@@ -17,7 +17,11 @@ const STORED_BYTES_MAX: usize = 4 * COMPILED_BYTES_MAX;
 const CACHED_MAX: usize = 256;
 
 /// Compiled expressions by their text. No result depends on the contents, so they may differ between nodes.
-static CACHE: Mutex<BTreeMap<String, Arc<NameRegex>>> = Mutex::new(BTreeMap::new());
+type RegexCache = Mutex<BTreeMap<String, Arc<NameRegex>>>;
+
+static STORED: RegexCache = Mutex::new(BTreeMap::new());
+/// A separate cache, because a stored expression has passed fewer checks.
+static VALIDATED: RegexCache = Mutex::new(BTreeMap::new());
 
 /// A regular expression that matches whole names.
 #[derive(Clone, Debug)]
@@ -33,25 +37,35 @@ pub enum NameRegexError {
 }
 
 impl NameRegex {
-    /// Validates an expression that is about to be saved.
-    pub fn parse(text: &str) -> Result<Self, NameRegexError> {
-        // Alone, `a)|(b` is refused. Within the group that anchors it, it would escape from the anchors.
-        RegexBuilder::new(text).size_limit(COMPILED_BYTES_MAX).build()?;
-        Self::anchored(text, COMPILED_BYTES_MAX)
+    /// Validates an expression that is about to be saved or run.
+    pub fn parse(text: &str) -> Result<Arc<Self>, NameRegexError> {
+        Self::cached(&VALIDATED, text, || {
+            // Alone, `a)|(b` is refused. Within the group that anchors it, it would escape from the anchors.
+            RegexBuilder::new(text).size_limit(COMPILED_BYTES_MAX).build()?;
+            Self::anchored(text, COMPILED_BYTES_MAX)
+        })
     }
 
     /// `None` if the expression was never validated.
     pub fn stored(text: &str) -> Option<Arc<Self>> {
-        if let Some(cached) = CACHE.lock().get(text) {
-            return Some(Arc::clone(cached));
+        Self::cached(&STORED, text, || Self::anchored(text, STORED_BYTES_MAX)).ok()
+    }
+
+    fn cached(
+        cache: &RegexCache,
+        text: &str,
+        compile: impl FnOnce() -> Result<Self, NameRegexError>,
+    ) -> Result<Arc<Self>, NameRegexError> {
+        if let Some(cached) = cache.lock().get(text) {
+            return Ok(Arc::clone(cached));
         }
-        let compiled = Arc::new(Self::anchored(text, STORED_BYTES_MAX).ok()?);
-        let mut cache = CACHE.lock();
+        let compiled = Arc::new(compile()?);
+        let mut cache = cache.lock();
         if cache.len() >= CACHED_MAX {
             cache.clear();
         }
         cache.insert(text.to_owned(), Arc::clone(&compiled));
-        Some(compiled)
+        Ok(compiled)
     }
 
     fn anchored(text: &str, bytes_max: usize) -> Result<Self, NameRegexError> {
@@ -105,7 +119,14 @@ mod tests {
         for text in (0..=CACHED_MAX).map(|number| number.to_string()) {
             assert!(NameRegex::stored(&text).unwrap().matches(&text));
         }
-        assert!(CACHE.lock().len() <= CACHED_MAX);
+        assert!(STORED.lock().len() <= CACHED_MAX);
+    }
+
+    #[test]
+    fn validation_has_its_own_cache() {
+        assert!(Arc::ptr_eq(&NameRegex::parse("valid+").unwrap(), &NameRegex::parse("valid+").unwrap()));
+        assert!(NameRegex::stored("c)|(d").is_some());
+        assert!(NameRegex::parse("c)|(d").is_err());
     }
 
     #[test]
