@@ -65,7 +65,7 @@ fn replace_in_text(text: &str, place: Option<Place>, lookup: &mut Lookup<'_>) ->
 }
 
 fn replace(change: &StepChange, lookup: &mut Lookup<'_>) -> Result<StepChange, SettingError> {
-    let mut settings = without_defaults(change);
+    let mut settings = without_defaults(&change.all_fields());
     if change.is_basic() || !settings.to_string().contains(PARTNER) {
         return Ok(change.clone());
     }

@@ -68,6 +68,9 @@ fn numberings(line: &CronLine<'_>) -> &'static [WeekdayNumbering] {
 }
 
 fn weekday_numbers(line: &CronLine<'_>) -> Option<CronAmbiguity> {
+    if line.weekday == "*" {
+        return None;
+    }
     // If `*/2` is replaced by names, both the weekday and the day must still match.
     let plus = if is_wildcard(line.day) || line.takes_either_day() { "" } else { "+" };
     let rewritten = |numbering| {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_model::{AccountName, Integration, Route, State, Step, migration, routes};
+use flotilla_model::{AccountName, Integration, Route, State, Step, configuration, migration, routes};
 
 const NAMED_MAX: usize = 5;
 
@@ -62,13 +62,18 @@ fn other_routes(state: &State) -> BTreeSet<(String, u64)> {
 pub(super) fn not_judged(sides @ [before, after]: [&State; 2], accounts: &BTreeSet<AccountName>) -> Vec<String> {
     let kept = || accounts.iter().filter(|name| after.partners.accounts().contains(name));
     let with_new_route = |is_meant: fn(&Route) -> bool| {
-        kept().filter(move |name| {
+        let exists = configuration::routes_in_use(after).any(|(_, _, route)| is_meant(route));
+        kept().take_while(move |_| exists).filter(move |name| {
             let is_old = |new: &Route| routes::file_routes(before, name).any(|(_, old)| old.version == new.version);
             routes::file_routes(after, name).any(|(_, route)| is_meant(route) && !is_old(route))
         })
     };
+    let has_same_groups = before.partners.groups().iter().eq(after.partners.groups().iter());
+    let with_new_settings: Vec<&AccountName> = kept()
+        .filter(|name| !has_same_groups || before.partners.accounts().get(name) != after.partners.accounts().get(name))
+        .collect();
     let differing = |value: fn(&State, &AccountName) -> String| {
-        kept().filter(move |name| value(before, name) != value(after, name))
+        with_new_settings.iter().filter(move |name| value(before, name) != value(after, name))
     };
     let paths = differing(|state, name| {
         format!("{:?}", (state.settings_of(name).home_path(), state.settings_of(name).start_folder()))
@@ -80,7 +85,7 @@ pub(super) fn not_judged(sides @ [before, after]: [&State; 2], accounts: &BTreeS
         let own = state.settings_of(name);
         format!("{:?}", (own.site(), own.pgp_key(), own.variables(), own.groups()))
     });
-    let flows = kept().filter(|name| migration::is_flow_old(before, name) != migration::is_flow_old(after, name));
+    let flows = differing(|state, name| migration::is_flow_old(state, name).to_string());
     let [old_routes, new_routes] = sides.map(other_routes);
     let version = |state: &State, name| state.integrations.get(name).map(|row: &Integration| row.version);
     let integrations =

@@ -60,11 +60,11 @@ pub async fn examine(
             if let Some(sign_ons) = &reader.parts().sign_ons {
                 findings.extend(crate::doctor::provider_findings(&configuration, sign_ons, own, now_ms()));
             }
+            findings.extend(login_problems(&configuration, own));
+            findings.extend(ambiguous_schedules(&configuration, own));
             findings
         });
         items.extend(checking.await.map_err(|error| ApiError::internal(error.to_string()))?);
-        items.extend(login_problems(&state, own));
-        items.extend(ambiguous_schedules(&state, own));
         let peers = admin.parts().peers.iter();
         items.extend(peers.flat_map(|peers| crate::doctor::peer_findings(&state, peers, own)));
     }
@@ -90,6 +90,15 @@ pub async fn examine(
     }
     let count = |level| items.iter().filter(|finding| finding.level == level).count() as u64;
     Ok(web::Json(Diagnosis { failed: count(FindingLevel::Failed), warnings: count(FindingLevel::Warning), items }))
+}
+
+/// The nodes' own examinations, without the checks that read every account.
+pub async fn examine_nodes(admin: &Admin, _: Operate) -> Vec<flotilla_api::Finding> {
+    let state = admin.view().state;
+    let clocks_ahead_ms = admin.parts().facts.status().clock.and_then(|clock| clock.clocks_ahead_ms).unwrap_or(0);
+    let mut examined = join_all(state.servers().iter().map(|node| ask(admin, *node, clocks_ahead_ms))).await;
+    let of_partners = crate::doctor::unreachable_partners(&state, &mut examined, &[]);
+    diagnose(&examined).into_iter().chain(of_partners).collect()
 }
 
 /// The findings that are equal on all nodes.

@@ -6,10 +6,9 @@ mod steps;
 
 use actix_web::web;
 use askama::Template;
-use flotilla_api::{Diagnosis, DoctorQuery, FindingLevel};
+use flotilla_api::{Finding, FindingLevel};
 use serde::Deserialize;
 
-use crate::error::ApiError;
 use crate::resources::doctor;
 use crate::{Answer, Frame, Section, Visitor, page};
 use facts::Facts;
@@ -48,7 +47,7 @@ impl Live {
 }
 
 async fn show(visitor: Visitor) -> Answer {
-    let names = names(&visitor).await?;
+    let names = names(&visitor).await;
     let are_right = names.tone == Tone::Done;
     let live = Live { steps: steps::all(&Facts::read(&visitor).await?), names: Names { are_right } };
     Ok(page(&SetupPage { frame: visitor.frame("Set-up checklist", Section::Setup), names, live }))
@@ -60,16 +59,15 @@ async fn live(visitor: Visitor, names: web::Query<Names>) -> Answer {
 
 /// This step is checked separately, because it makes every node dial all its peers and integrations, which is too costly to do every two
 /// seconds.
-async fn names(visitor: &Visitor) -> Result<Step, ApiError> {
-    let Ok(operate) = visitor.operate() else { return Ok(steps::names(None)) };
-    let query = web::Query(DoctorQuery::default());
-    let diagnosis = doctor::examine(visitor.admin.clone(), operate, query).await?.into_inner();
-    Ok(steps::names(Some(failed_names(&diagnosis))))
+async fn names(visitor: &Visitor) -> Step {
+    let Ok(operate) = visitor.operate() else { return steps::names(None) };
+    let findings = doctor::examine_nodes(&visitor.admin, operate).await;
+    steps::names(Some(failed_names(&findings)))
 }
 
 /// The doctor's failed findings about names, ports and reachability.
-fn failed_names(diagnosis: &Diagnosis) -> Vec<String> {
+fn failed_names(findings: &[Finding]) -> Vec<String> {
     let is_meant = |check: &str| matches!(check, "names" | "ports" | "reach");
-    let failed = diagnosis.items.iter().filter(|one| one.level == FindingLevel::Failed && is_meant(&one.check));
+    let failed = findings.iter().filter(|one| one.level == FindingLevel::Failed && is_meant(&one.check));
     failed.map(|one| format!("node {}: {}", one.node, one.detail)).collect()
 }
