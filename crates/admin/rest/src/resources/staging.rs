@@ -13,8 +13,8 @@ use crate::problems::Code;
 use crate::server::{Caller, StaffAction, now_ms};
 
 const STAGE_ATTEMPTS_MAX: usize = 3;
-/// Other changes restart a draft, perhaps again and again. The commit must come long before the staged parts expire.
-const DRAFT_PATIENCE: Duration = Duration::from_secs(60);
+/// A busy node needs more than a minute for the largest draft. The commit must come before clients give up and staged parts expire.
+const DRAFT_PATIENCE: Duration = Duration::from_secs(180);
 /// Every node runs the wasted steps, and runs them again when it replays its log.
 const DRAFT_RESTARTS_MAX: u32 = 10;
 /// The pause grows by this with each restart, so that a burst of changes can end.

@@ -292,7 +292,42 @@ fn invitations_move_behind_the_drafted_commands() {
     });
     let mut commands = large_batch();
     commands.insert(1, invitation.clone());
-    configuration::order_for_draft(&mut commands);
+    configuration::order_for_draft(&upgraded(), &mut commands);
     assert_eq!(commands.pop(), Some(invitation));
     assert_eq!(commands, large_batch());
+}
+
+#[test]
+fn a_new_address_of_a_site_leaves_the_other_changes_to_the_draft() {
+    let mut state = upgraded();
+    state.apply(&service("site")).unwrap();
+    let urls = vec!["sftp://new.example".to_owned()];
+    let integration = Integration { kind: "site".to_owned(), urls: urls.clone(), ..Integration::default() };
+    let moved = Command::Integrations(PutIntegration {
+        name: name("site"),
+        integration,
+        expected_version: None,
+        now_ms: CREATED_MS,
+    });
+    let mut commands = large_batch();
+    commands.insert(0, moved.clone());
+    commands.push(RemoveAccount { name: name("a") }.into());
+    configuration::order_for_draft(&state, &mut commands);
+    assert_eq!(commands[510], moved, "the last command before the removal");
+
+    let mut after = state.clone();
+    for command in &commands {
+        after.apply(command).unwrap();
+    }
+    let settlement = configuration::settlement(&state, &after, &commands, Default::default());
+    commands.extend(settlement);
+    let commit = stage(&mut state, &commands, 1);
+    draft(&mut state, &commit);
+    assert!(configuration::draft_position(&state) > 510 + 340 + 510, "the commands, the items and the audit rows");
+
+    let mut restarted = reloaded(&state);
+    state.apply(&commit).unwrap();
+    restarted.apply(&commit).unwrap();
+    assert_eq!(state.digest(), restarted.digest());
+    assert_eq!(state.integrations.get(&name("site")).unwrap().urls, urls);
 }

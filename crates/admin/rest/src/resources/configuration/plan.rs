@@ -67,7 +67,7 @@ pub(super) fn plan(
         planner.name_partner_keys(&entries);
     }
     let Planner { state: after, mut commands, mut report, .. } = planner;
-    configuration::order_for_draft(&mut commands);
+    configuration::order_for_draft(state, &mut commands);
     report.warnings.extend(configuration::upload_waits(state, &commands));
     let changed = commands.iter().flat_map(Command::configuration_items);
     report.manual_changes = manual::overwritten(state, &after, changed, &request.allow_undo);

@@ -80,6 +80,13 @@ pub(super) fn can_apply(state: &State, command: &Command) -> bool {
     }
 }
 
+/// Whether the command gives a site or an AS2 partner a new address.
+pub(super) fn changes_address(state: &State, command: &Command) -> bool {
+    let Command::Integrations(PutIntegration { name, integration, .. }) = command else { return false };
+    let old = state.integrations.get(name).filter(|old| old.is_site_or_as2_partner());
+    old.is_some_and(|old| old.kind == integration.kind && old.urls != integration.urls)
+}
+
 pub(super) fn lane_of(command: &Command) -> Option<&LaneName> {
     match command {
         Command::Routes(PutKindRoute { lane, .. }) => lane.as_ref(),
@@ -88,7 +95,8 @@ pub(super) fn lane_of(command: &Command) -> Option<&LaneName> {
     }
 }
 
-/// The items, apart from routes, that the undrafted rest of a batch changes. `None` unless the rest only prunes and invites.
+/// The items, apart from routes, that the undrafted rest of a batch changes. `None` unless the rest only changes
+/// addresses, prunes and invites.
 pub(super) fn items_of_rest(state: &State, rest: &[Command]) -> Option<BTreeSet<ConfigurationItem>> {
     let mut items = BTreeSet::new();
     for command in rest {
@@ -103,6 +111,7 @@ pub(super) fn items_of_rest(state: &State, rest: &[Command]) -> Option<BTreeSet<
             Command::Integrations(RemoveIntegration { .. }) | Command::Parameters(_) if can_apply(state, command) => {
                 continue;
             }
+            _ if changes_address(state, command) => continue,
             _ => return None,
         };
         let expectations = state.expectations.expectations_of(owner);

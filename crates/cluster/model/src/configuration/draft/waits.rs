@@ -2,13 +2,25 @@
 
 use super::{SMALL_BATCH_MAX, inputs};
 use crate::integrations::Provisioning;
-use crate::{Command, Feature, Invite, State};
+use crate::{Command, Feature, Invite, RemoveAccount, RemoveIntegration, RemoveLogin, RemovePartnerGroup, State};
 
-/// Moves the invitations of a large batch to its end. The first one ends the draft, and no other command depends on them.
-pub fn order_for_draft(commands: &mut [Command]) {
-    if commands.len() > SMALL_BATCH_MAX {
-        commands.sort_by_key(|command| matches!(command, Command::Grants(Invite { .. })));
+/// Postpones the invitations and new addresses of a large batch, because the first of them ends the draft.
+pub fn order_for_draft(state: &State, commands: &mut [Command]) {
+    if commands.len() <= SMALL_BATCH_MAX {
+        return;
     }
+    // A removal can depend on an integration's new settings. Other commands need only its name and its kind.
+    let first_removal = commands.iter().position(is_removal).unwrap_or(commands.len());
+    commands[..first_removal].sort_by_cached_key(|command| inputs::changes_address(state, command));
+    commands.sort_by_key(|command| matches!(command, Command::Grants(Invite { .. })));
+}
+
+fn is_removal(command: &Command) -> bool {
+    matches!(
+        command,
+        Command::Partners(RemoveAccount { .. } | RemoveLogin { .. } | RemovePartnerGroup { .. })
+            | Command::Integrations(RemoveIntegration { .. })
+    )
 }
 
 /// The warnings for the plan of a batch.
