@@ -5,10 +5,10 @@ use std::path::Path;
 use flotilla_model::Step;
 use flotilla_timetable::Holidays;
 
-use crate::afterwards::afterwards_of;
+use crate::afterwards::{afterwards_of, clears_originals};
 use crate::converting::may_convert_twice;
 use crate::kinds::begins_with_bare_m;
-use crate::{CommandStep, ScheduleStep, SelectStep, StepChange, Times};
+use crate::{CommandStep, NextFiles, ScheduleStep, SelectStep, StepChange, StepEffects, Times};
 
 /// A week, less a margin for several runs on one day and for daylight saving.
 const LONG_GAP_MS: u64 = 6 * 86_400_000;
@@ -25,10 +25,10 @@ pub fn setting_warnings(steps: &[Step]) -> Vec<String> {
                 warnings.extend(second_conversion(steps, &select));
             }
             StepChange::Command(command) => warnings.extend(private_folder(&command)),
-            StepChange::WaitFor(wait) => warnings.extend(lasting_trigger(steps, wait.include)),
             _ => {}
         }
     }
+    warnings.extend(lasting_trigger(steps));
     warnings.extend(uncounted_deletions(steps));
     warnings.extend(readable_members(steps));
     warnings.extend(expiring_copy(steps));
@@ -60,11 +60,35 @@ fn expiring_copy(steps: &[Step]) -> Option<String> {
     (has("share") && !is_kept && !is_passed_on).then(|| warning.to_owned())
 }
 
-fn lasting_trigger(steps: &[Step], is_included: bool) -> Option<String> {
+fn lasting_trigger(steps: &[Step]) -> Option<String> {
     let warning = "the files that wait-for finds stay in their folder, so a later run that awaits the same names \
                    will not wait: set include and move or delete them, or use unique names";
-    let selects_later = steps.iter().skip_while(|step| step.kind() != "wait-for").any(|step| step.kind() == "select");
-    (!is_included && !selects_later).then(|| warning.to_owned())
+    let normal = steps.split(|step| *step == Step::OnFailure).next()?;
+    let leaves_files = |position: usize| {
+        let Some(StepChange::WaitFor(wait)) = StepChange::of(&normal[position]) else { return false };
+        let later = &normal[position + 1..];
+        let mut selections = (0..later.len()).filter(|at| later[*at].kind() == "select");
+        let is_removed = (wait.include && removes_files(later)) || selections.any(|at| removes_files(&later[at + 1..]));
+        !is_removed
+    };
+    (0..normal.len()).any(leaves_files).then(|| warning.to_owned())
+}
+
+/// Whether the files that the first of these steps gets can lose their present names.
+fn removes_files(steps: &[Step]) -> bool {
+    let has_work_area = steps.iter().any(Step::is_afterwards);
+    for effects in steps.iter().map(StepEffects::of) {
+        match effects.next {
+            NextFiles::Renamed if has_work_area => break,
+            NextFiles::Moved | NextFiles::Renamed => return true,
+            // The files keep their paths, so a later step can still remove them.
+            NextFiles::Replaced if !has_work_area => {}
+            _ if effects.deletes_immediately() && !has_work_area => return true,
+            next if next.are_new() || next.are_searched_for() => break,
+            _ => {}
+        }
+    }
+    clears_originals(steps)
 }
 
 fn dropped_run(step: &ScheduleStep) -> Option<String> {
@@ -123,6 +147,13 @@ mod tests {
             ("decompress; publish as_members", None),
             ("wait-for names=go; move folder=done", Some("will not wait")),
             ("wait-for names=go include; move folder=done", None),
+            ("wait-for names=go include; send site=s", Some("will not wait")),
+            ("wait-for names=go include; compress; delete", Some("will not wait")),
+            ("wait-for names=go include; send site=s; on-failure; delete", Some("will not wait")),
+            ("wait-for names=go include; send site=s; afterwards", Some("will not wait")),
+            ("wait-for names=go include; compress; send site=s; afterwards original=delete", None),
+            ("wait-for names=go include; send site=s; delete", None),
+            ("wait-for names=go; select; send site=s", Some("will not wait")),
             ("wait-for names=go; select; move folder=done", None),
             ("share to=bo@example.org; afterwards original=delete", Some("only the link")),
             ("share to=bo@example.org; afterwards original=keep", None),
