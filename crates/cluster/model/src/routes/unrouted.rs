@@ -32,12 +32,12 @@ enum Reached {
 /// Whether a run is going to put a file into a shared folder.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ShareOutlook {
-    /// A condition or a placeholder decides during the run.
+    /// A condition, a placeholder or an earlier step decides during the run.
     Possible,
     Certain,
 }
 
-/// The settings of `select`, `wait-for`, `copy`, `move` and `rename` that tell which files a route reaches, and where they go.
+/// The settings of `select`, `wait-for`, `copy`, `move`, `rename` and `afterwards` that tell which files a route reaches, and where they go.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Reach {
@@ -80,9 +80,10 @@ pub fn with_wildcards(template: &str) -> String {
 
 impl Step {
     fn sharing_of(&self, state: &State, account: &AccountName, path: &FilePath) -> Option<ShareOutlook> {
-        let Self::Action { kind: ActionKind::Copy | ActionKind::Move | ActionKind::Rename, settings } = self else {
+        let Self::Action { kind, settings } = self else { return None };
+        if !matches!(kind, ActionKind::Copy | ActionKind::Move | ActionKind::Rename | ActionKind::Afterwards) {
             return None;
-        };
+        }
         let template = Reach::of(settings).folder.filter(|_| !self.passes_file_on())?;
         let folder = template.replace("{folder}", path.folders().last().unwrap_or_default());
         let is_new_share = |folder: &str| {
@@ -191,7 +192,13 @@ impl Route {
             let own = later.take_while(|(_, step)| step.kind() != "select" && **step != Step::OnFailure);
             let found = own.filter_map(|(at, step)| {
                 let sharing = step.sharing_of(state, account, path)?;
-                Some(if condition_of(&self.steps, at).is_some() { ShareOutlook::Possible } else { sharing })
+                // An original that a step has moved is left alone by `afterwards`.
+                let may_be_gone = step.is_afterwards() && self.steps[index..at].iter().any(Step::is_move);
+                Some(if may_be_gone || condition_of(&self.steps, at).is_some() {
+                    ShareOutlook::Possible
+                } else {
+                    sharing
+                })
             });
             found.max()
         };

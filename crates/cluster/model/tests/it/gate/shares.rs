@@ -143,6 +143,7 @@ fn a_guarded_file_is_open_until_its_schedule_has_shared_it() {
     for (kind, folder, target) in [
         (ActionKind::Copy, "out", "out/x"),
         (ActionKind::Move, "out", "out/x"),
+        (ActionKind::Afterwards, "out", "out/x"),
         (ActionKind::Rename, "{folder}/out", "out/x"),
         (ActionKind::Copy, "{part:1}", "out/x"),
         (ActionKind::Copy, "{part:1}", "outside/x"),
@@ -157,7 +158,13 @@ fn a_guarded_file_is_open_until_its_schedule_has_shared_it() {
         assert_eq!(counts(&so_far(&state)), [0, 1, 0, 0, 0, 1]);
 
         let id = batch(&mut state, step);
-        assert!(finishes(&mut state, id, &[place(&[target], kind != ActionKind::Copy)]));
+        let change = if kind == ActionKind::Afterwards {
+            let originals = OriginalFate::Moved(vec![path(target)]);
+            RunChange::Conclude(Conclusion { originals, results: None, keep_ms: None })
+        } else {
+            place(&[target], kind != ActionKind::Copy)
+        };
+        assert!(finishes(&mut state, id, &[change]));
         assert_eq!(counts(&so_far(&state)), [0, 1, 1, 0, 0, 0]);
     }
 }
