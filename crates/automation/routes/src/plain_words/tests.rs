@@ -108,8 +108,8 @@ const SOURCES: &[&str] = &[
     "cluster/model/src/gate/ruling.rs",
     "cluster/model/src/guards/cut_offs.rs",
     "cluster/model/src/links/refusal.rs",
-    "cluster/model/src/queue/ends.rs",
     "cluster/model/src/runs/branches.rs",
+    "cluster/model/src/runs/setbacks.rs",
     "cluster/model/src/transfers/run_states.rs",
 ];
 

@@ -3,14 +3,13 @@
 use std::sync::Arc;
 
 use super::changes::end_failure_branch;
-use super::conditions::is_condition;
 use super::operations::revive_event;
 use super::run::StepProgress;
 use crate::ids::TransferId;
 use crate::names::AccountName;
 use crate::outcome::Rejection;
 use crate::queue::{EventKind, EventRecord};
-use crate::routes::{Route, RouteInput, Step};
+use crate::routes::{Route, RouteInput, Step, is_condition};
 use crate::state::State;
 use crate::{ActionKind, NoCurrentRoute, NoSuchTransfer, WouldDeliverAgain, partners, transfers};
 

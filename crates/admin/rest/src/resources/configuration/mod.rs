@@ -45,7 +45,6 @@ use actix_web::web;
 use flotilla_api::{ConfigurationExport, ConfigurationReport, ConfigurationRequest, ExportQuery};
 use flotilla_credentials::random_bytes;
 use flotilla_model::configuration;
-use flotilla_model::configuration::check_audit_room;
 
 use crate::Admin;
 use crate::error::ApiError;
@@ -92,11 +91,12 @@ async fn apply(
     let before = std::sync::Arc::clone(&state);
     let handle = Admin::clone(&admin);
     let author = caller.name.clone();
+    let credential = caller.credential.to_string();
     let batch = u128::from_le_bytes(random_bytes()?);
     let planning = web::block(move || {
-        let (commands, report, after) = plan::plan(&handle, &state, &author, &request)?;
+        let (commands, report, after) = plan::plan(&handle, &state, &author, &credential, &request)?;
         super::settings_check::check_new_accounts_in(&state, &commands)?;
-        check_audit_room(&state, &commands)?;
+        configuration::check_audit_room(&state, &commands)?;
         if !dry_run {
             manual::refuse_emergencies(&report.manual_changes)?;
         }
