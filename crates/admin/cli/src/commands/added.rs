@@ -86,7 +86,7 @@ impl Added {
 pub(super) fn remark_on_removed_source(source: Option<&LoginSource>) {
     if source.is_some_and(|source| source.kind == SourceKind::Removed) {
         crate::output::remark(
-            "warning: its directory or provider was removed, so no password works, and its SSH keys or API tokens \
+            "warning: its directory or provider was removed, so no password works, and new SSH keys or API tokens \
              stay valid even if the person has left: set a local password, or disable it again",
         );
     }

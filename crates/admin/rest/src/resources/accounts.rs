@@ -230,7 +230,7 @@ pub(super) async fn hash(
                 let credential = caller.credential.to_string();
                 let known =
                     flotilla_model::grants::passwords_known_to_others(&state, &owner, &caller.name, &credential);
-                check_hash_unknown(&known, current, hash)?;
+                check_hash_unknown(&state, name, &known, hash)?;
             }
             Ok(Some(hash.clone()))
         }

@@ -4,7 +4,7 @@ use flotilla_api::Done;
 use flotilla_config::parameters::Parameters;
 use flotilla_credentials::{CredentialError, PasswordRules};
 use flotilla_model::reviews::LoginName;
-use flotilla_model::{State, administrators, grants};
+use flotilla_model::{AccountName, State, administrators, grants};
 
 use crate::Admin;
 use crate::error::ApiError;
@@ -66,14 +66,26 @@ pub(super) fn check_hash_unused(recent: &[String], current: Option<&str>, hash: 
     Ok(())
 }
 
-/// Like [`check_hash_unused`], for the passwords that other staff have set.
-pub(super) fn check_hash_unknown(known: &[String], current: Option<&str>, hash: &str) -> Result<(), ApiError> {
-    if current != Some(hash) && !known.is_empty() {
-        let reason = "another administrator has set a password for this login, and a hash does not show whether it is the same one";
-        return Err(ApiError::invalid("password_hash", reason)
-            .remedy("give the password itself, invite the login, or omit the hash to keep the current password"));
+/// Refuses a new hash that is among the `known` ones of other staff, or that may hide a leaver's password.
+pub(super) fn check_hash_unknown(
+    state: &State,
+    login: &AccountName,
+    known: &[String],
+    hash: &str,
+) -> Result<(), ApiError> {
+    let current = state.partners.login_row(login).and_then(|row| row.password.hash());
+    if current == Some(hash) || known.is_empty() {
+        return Ok(());
     }
-    Ok(())
+    if known.iter().any(|one| one == hash) {
+        return Err(ApiError::invalid("password_hash", "another administrator has set this password before")
+            .remedy("choose a new password, or omit the hash to keep the current one"));
+    }
+
+    let Some(leaver) = grants::leaver_behind_passwords(state, login) else { return Ok(()) };
+    let reason = format!("{leaver} set a password for this login before leaving, and a hash may hide the same one");
+    Err(ApiError::invalid("password_hash", reason.as_str())
+        .remedy("give the password itself, invite the login, or omit the hash to keep the current password"))
 }
 
 pub(super) fn rules(state: &State) -> PasswordRules {

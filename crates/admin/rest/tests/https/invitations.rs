@@ -93,6 +93,33 @@ async fn a_file_invites_after_one_approval_and_only_once() {
 }
 
 #[actix_web::test]
+async fn a_leavers_address_is_invited_only_by_naming_it_afterwards() {
+    let harness = on_time().await;
+    let local = harness.local();
+    local.apply_configuration(&file(MAIL)).await.unwrap();
+    for name in ["ada", "bob"] {
+        local.put_administrator(name, &document(json!({"password": PASSWORD, "role": "administrator"}))).await.unwrap();
+    }
+    let [root, ada, bob] = ["root", "ada", "bob"].map(|name| harness.with_password(name, PASSWORD));
+    let account = document(json!({"password": PASSWORD, "contact": "own@example.org"}));
+    ada.put_account("ann", &account, None).await.unwrap();
+    root.put_four_eyes(&FourEyesChange { enabled: true, kinds: None, lifetime_s: None }).await.unwrap();
+    let unnamed: InvitationRequest = document(json!({}));
+    let early = root.invite_login("ann", &unnamed).await.unwrap_err().problem().unwrap().approval.unwrap();
+
+    harness.log.apply(Command::from(flotilla_model::RemoveAdministrator { name: "ada".parse().unwrap() }));
+    assert!(bob.approve(early).await.is_err());
+    assert!(root.invite_login("ann", &unnamed).await.unwrap_err().to_string().contains("former staff"));
+    assert!(recipients(&root).await.is_empty());
+
+    let named: InvitationRequest = document(json!({"to": "own@example.org"}));
+    let late = root.invite_login("ann", &named).await.unwrap_err().problem().unwrap().approval.unwrap();
+    bob.approve(late).await.unwrap();
+    assert_eq!(recipients(&root).await, ["own@example.org"]);
+    harness.stop().await;
+}
+
+#[actix_web::test]
 async fn an_invitation_creates_its_account_or_nothing_and_a_file_keeps_the_partners_key() {
     let harness = on_time().await;
     let root = harness.local();

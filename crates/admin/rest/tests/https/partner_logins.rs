@@ -107,10 +107,6 @@ async fn a_login_that_a_leaver_closes_is_reported_until_an_administrator_decides
     dora.put_account("ann", &document(json!({"password": "violet tractor marmalade"})), None).await.unwrap();
     assert_eq!(states(&root, "ann").await, [LoginState::Enabled]);
     assert!(root.administrator("dora").await.unwrap().if_disabled.concat().contains("password of ann"));
-    let password = flotilla_credentials::random_password().unwrap();
-    let hash = flotilla_credentials::hash_generated_password(&password).unwrap();
-    let hashed = root.put_account("ann", &document(json!({"password_hash": hash})), None).await;
-    assert!(hashed.unwrap_err().to_string().contains("another administrator has set"));
 
     let demotion = root.put_administrator("dora", &document(json!({"role": "auditor"}))).await.unwrap();
     let removal = root.delete_administrator("dora").await.unwrap();
@@ -127,6 +123,27 @@ async fn a_login_that_a_leaver_closes_is_reported_until_an_administrator_decides
     root.set_parameter("Access.keepLeaverCredentials", Some("administrator:dora"), None).await.unwrap();
     assert_eq!(states(&root, "ann").await, [LoginState::Enabled]);
     assert_eq!(reported().await, None);
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_colleagues_hash_can_be_replaced_with_a_new_one_until_the_colleague_leaves() {
+    let harness = upgraded().await;
+    let root = harness.local();
+    root.set_parameter("Access.refuseLeaverCredentials", Some("true"), None).await.unwrap();
+    root.put_administrator("dora", &document(json!({"password": PASSWORD, "role": "administrator"}))).await.unwrap();
+    let [first, second, third]: [flotilla_api::AccountChange; 3] = std::array::from_fn(|_| {
+        let password = flotilla_credentials::random_password().unwrap();
+        document(json!({"password_hash": flotilla_credentials::hash_generated_password(&password).unwrap()}))
+    });
+    harness.with_password("dora", PASSWORD).put_account("ann", &first, None).await.unwrap();
+
+    root.put_account("ann", &second, None).await.unwrap();
+    assert!(root.put_account("ann", &first, None).await.unwrap_err().to_string().contains("another administrator"));
+
+    root.delete_administrator("dora").await.unwrap();
+    root.put_account("ann", &second, None).await.unwrap();
+    assert!(root.put_account("ann", &third, None).await.unwrap_err().to_string().contains("before leaving"));
     harness.stop().await;
 }
 

@@ -134,7 +134,9 @@ fn facts_for(state: &State, command: &Command) -> Facts {
         C::Grants(crate::AddLink(new)) => hash_of(&of_account(&new.account)),
         // The approver has seen the address.
         C::Grants(crate::Invite { login, .. }) => {
-            hash_of(&state.login(login).map(|login| (login.row.incarnation(), login.mail())))
+            let address = hash_of(&state.login(login).map(|login| (login.row.incarnation(), login.mail())));
+            // A request from before its maker left does not confirm the address.
+            if crate::grants::address_from_leaver(state, login).is_some() { hash_of(&address) } else { address }
         }
         C::Administrators(RemoveAdministrator { name } | SetAdministratorEnabled { name, is_enabled: false, .. }) => {
             hash_of(&of_administrator(name))

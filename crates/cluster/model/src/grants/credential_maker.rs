@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::left_behind::refuses_left_credentials;
+use super::left_behind::{is_kept, refuses_left_credentials};
 use super::makers::role_covers;
 use crate::administrators::administrator_named;
 use crate::approvals::{co_makers, passwords_from_others};
@@ -91,6 +91,15 @@ pub(crate) fn remember_replaced_password(state: &State, old: &Account, record: &
         record.replaced.insert(0, replaced);
         record.replaced.truncate(REPLACED_PASSWORDS_MAX);
     }
+}
+
+/// A leaver who has set the current or a remembered password of a partner's login, and is not trusted with it.
+pub fn leaver_behind_passwords(state: &State, name: &AccountName) -> Option<String> {
+    let record = &state.partners.login_row(name).filter(|_| refuses_left_credentials(state))?.password_record;
+    let account = state.partners.account_of(name);
+    let makers = record.replaced.iter().map(|one| &one.maker).chain(record.maker.as_deref());
+    let mut leavers = makers.flat_map(|maker| maker.leavers(state, Some(account)));
+    leavers.find(|leaver| !is_kept(state, name, &leaver.name)).map(|leaver| leaver.name.clone())
 }
 
 /// The hashes of the passwords that `caller` may not enter again, because a person who knows one would no longer be among its makers.

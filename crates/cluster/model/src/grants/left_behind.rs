@@ -61,7 +61,7 @@ pub(super) fn refuses_left_credentials(state: &State) -> bool {
 }
 
 /// Whether an administrator has decided to trust the credentials that `maker` has set for this login.
-fn is_kept(state: &State, login: &AccountName, maker: &str) -> bool {
+pub(super) fn is_kept(state: &State, login: &AccountName, maker: &str) -> bool {
     let Some(list) = state.parameters.effective(KEEP_LEAVER_CREDENTIALS, None) else { return false };
     let account = state.partners.account_of(login);
     list.value.split([' ', ',', '\n']).any(|entry| match entry.split_once(':') {

@@ -48,7 +48,7 @@ pub use crate::ids::GrantId;
 pub use command::GrantCommand;
 pub(crate) use credential_changes::follow_credential_changes;
 pub use credential_changes::{CredentialNotice, administrator_address};
-pub use credential_maker::{CredentialMaker, passwords_known_to_others};
+pub use credential_maker::{CredentialMaker, leaver_behind_passwords, passwords_known_to_others};
 pub(crate) use credential_maker::{REPLACED_PASSWORDS_MAX, ReplacedPassword, remember_replaced_password};
 pub use credentials::{GivenCredential, is_given_pgp_key};
 pub use grant::{Grant, GrantEnd, GrantStatus};

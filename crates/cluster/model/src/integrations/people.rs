@@ -2,8 +2,8 @@
 
 use crate::mention::Mention;
 use crate::{
-    Command, Feature, Password, PutAccount, PutIntegration, RemoveAdministratorCertificate, RemoveIntegration,
-    SetAdministratorEnabled, State,
+    ChangeSshAccess, Command, Feature, Password, PutAccount, PutIntegration, RemoveAdministratorCertificate,
+    RemoveIntegration, SetAdministratorEnabled, SshAccessChange, State,
 };
 
 /// The commands that disable the people of an integration, if `command` removes it or changes its kind. The people are not marked as
@@ -39,13 +39,16 @@ pub(crate) fn disabling_people(state: &State, command: &Command, now_ms: u64) ->
             }));
         }
     }
-    for row in state
-        .partners
-        .accounts()
-        .mentioning(Mention::integration(source.as_str()))
-        .filter(|row| (row.enabled || row.is_disabled_by_delegate) && is_own(&row.password))
-    {
-        commands.push(Command::Partners(PutAccount(PutAccount { enabled: Some(false), ..row.change(now_ms) })));
+    let accounts = state.partners.accounts().mentioning(Mention::integration(source.as_str()));
+    for row in accounts.filter(|row| is_own(&row.password)) {
+        if row.enabled || row.is_disabled_by_delegate {
+            commands.push(Command::Partners(PutAccount(PutAccount { enabled: Some(false), ..row.change(now_ms) })));
+        }
+        // The keys would otherwise return when the account is enabled.
+        for key in state.partners.ssh_keys_of(&row.name) {
+            let change = SshAccessChange::RemoveKey { fingerprint: key.fingerprint.clone() };
+            commands.push(Command::Partners(ChangeSshAccess { account: row.name.clone(), change, now_ms }));
+        }
     }
     commands
 }

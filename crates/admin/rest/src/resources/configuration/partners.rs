@@ -197,7 +197,8 @@ impl Planner<'_> {
         if key == "password_hash" {
             self.check(entry, check_hash(&text))?;
             self.check(entry, new_password::check_hash_unused(&recent, stored.as_deref(), &text))?;
-            self.check(entry, new_password::check_hash_unknown(&known, stored.as_deref(), &text))?;
+            let is_unknown = new_password::check_hash_unknown(&self.state, name, &known, &text);
+            self.check(entry, is_unknown)?;
             // Without the password, nothing tells whether the two hashes belong to the same one.
             if is_of_other_kind(&text) && stored.as_deref().is_some_and(|stored| !is_of_other_kind(stored)) {
                 self.report.warnings.push(format!(

@@ -87,6 +87,24 @@ fn an_approved_token_is_recorded_under_its_requester() {
 }
 
 #[test]
+fn ssh_keys_end_with_their_owners_provider() {
+    for is_enabled in [true, false] {
+        let mut state = unguarded();
+        made(&mut state, "ada", &provider(None));
+        provision_eve(&mut state, None);
+        for owner in ["eve", "a"] {
+            let key = flotilla_model::SshAccessChange::PutKey(crate::ssh::key("k", ""));
+            state.apply(&crate::ssh::change(owner, key)).unwrap();
+        }
+        let switch = PutAccount { enabled: Some(is_enabled), ..PutAccount::new(name("eve"), CREATED_MS) };
+        state.apply(&Command::Partners(PutAccount(switch))).unwrap();
+
+        made(&mut state, "ada", &RemoveIntegration { name: name("corp"), expected_version: None }.into());
+        assert_eq!(["eve", "a"].map(|owner| state.partners.ssh_keys_of(&name(owner)).count()), [0, 1]);
+    }
+}
+
+#[test]
 fn removing_a_provider_disables_its_people() {
     let mut state = unguarded();
     made(&mut state, "ada", &provider(None));
