@@ -108,13 +108,13 @@ async fn a_leavers_address_is_invited_only_by_naming_it_afterwards() {
     let early = root.invite_login("ann", &unnamed).await.unwrap_err().problem().unwrap().approval.unwrap();
 
     harness.log.apply(Command::from(flotilla_model::RemoveAdministrator { name: "ada".parse().unwrap() }));
-    assert!(bob.approve(early).await.is_err());
+    assert!(bob.approve(early).await.unwrap_err().to_string().contains("is stale"));
     assert!(root.invite_login("ann", &unnamed).await.unwrap_err().to_string().contains("former staff"));
     assert!(recipients(&root).await.is_empty());
 
     let named: InvitationRequest = document(json!({"to": "own@example.org"}));
-    let late = root.invite_login("ann", &named).await.unwrap_err().problem().unwrap().approval.unwrap();
-    bob.approve(late).await.unwrap();
+    let late = bob.invite_login("ann", &named).await.unwrap_err().problem().unwrap().approval.unwrap();
+    root.approve(late).await.unwrap();
     assert_eq!(recipients(&root).await, ["own@example.org"]);
     harness.stop().await;
 }
