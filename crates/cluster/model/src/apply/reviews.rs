@@ -1,6 +1,6 @@
 //! The commands for reviews. An unused login is disabled by another command, which the audit log records.
 
-use super::{carried_out, disable_unused};
+use super::carried_out;
 use crate::author::Origin;
 use crate::names::LoginName;
 use crate::reviews::{

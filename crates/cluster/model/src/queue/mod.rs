@@ -61,8 +61,8 @@ pub use index::{
 };
 pub(crate) use journal::drop_journal_entries;
 pub use journal::{EventEnd, Journal, JournalEntry, JournalHeader};
-pub(crate) use lane::lane_or_new;
 pub use lane::{Lane, LaneCounts, LaneTotals, Priority};
+pub(crate) use lane::{lane_or_new, set_lane};
 pub(crate) use leases::{MAX_REPORTS, claim, keep_reports, renew_leases};
 pub(crate) use mail::{MailKind, queue_mail};
 pub use new_event::NewEvent;

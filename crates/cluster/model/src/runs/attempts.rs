@@ -1,9 +1,7 @@
 //! A worker's attempt at a run: the start of a step, and the result.
 
-use super::{
-    await_failed_deliveries, bury_event, drop_results, end_failure_branch, fail_event, finish_event, let_event_wait,
-    report_outcome_unknown, return_event,
-};
+use super::setbacks::{fail_event, let_event_wait, report_outcome_unknown, return_event};
+use super::{await_failed_deliveries, bury_event, drop_results, end_failure_branch, finish_event};
 use crate::backlog::Job;
 use crate::ids::{EventId, NodeId, SessionId, WorkerId};
 use crate::outcome::{Outcome, Rejection};

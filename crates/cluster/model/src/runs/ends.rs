@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::file_fault::file_fault;
 use super::{forget_run, note_end_of_delivery};
 use crate::ids::EventId;
 use crate::queue::{EventEnd, EventKind, EventRecord, Subject, count_end};
@@ -84,7 +85,7 @@ pub(crate) fn finish_event_sparing(
     }
 }
 
-pub(crate) fn end_transfer(
+pub(super) fn end_transfer(
     state: &mut State,
     event: &EventRecord,
     transfer_state: TransferState,

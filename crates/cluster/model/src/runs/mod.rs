@@ -65,7 +65,6 @@ use crate::indexed_table::IndexedTable;
 use crate::names::AccountName;
 use crate::table::Table;
 
-pub use crate::queue::DeliveryOrigin;
 pub use crate::routes::NamedValues;
 pub(crate) use archive_members::ArchiveLinks;
 pub(crate) use attempts::{begin_step, complete, take_result};
@@ -82,7 +81,7 @@ pub(crate) use current_route::retry_with_current_route;
 pub use deliveries::{DELIVERIES_MAX, Deliveries, DeliveryState, SendFollowUp};
 pub(crate) use deliveries::{report_deliveries, resolve_deliveries};
 pub(crate) use delivery_events::start_resend;
-pub(crate) use ends::{end_transfer, finish_event, finish_event_sparing};
+pub(crate) use ends::{finish_event, finish_event_sparing};
 pub use fetched_file::FetchedFile;
 pub use file_fault::{FileFault, fails_after_delivery, file_fault};
 pub(crate) use lost_reports::record_spare_reports;
@@ -97,10 +96,7 @@ pub(crate) use reservations::{
 pub(crate) use results::drop_results;
 pub use run::{DOWNLOADS_MAX, Inputs, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, StepProgress, WorkFile};
 pub(crate) use run::{RouteRun, RunNotes};
-pub(crate) use setbacks::{
-    HARMLESS_REPETITIONS_MIN, REPETITIONS_MIN, bury_event, fail_event, give_up, let_event_wait, mark_outcome_unknown,
-    report_outcome_unknown, return_event,
-};
+pub(crate) use setbacks::{bury_event, mark_outcome_unknown};
 pub use site_wait::SiteChange;
 pub use test_runs::TestSubject;
 pub(crate) use timeouts::{expire_events, return_leases, run_timers};

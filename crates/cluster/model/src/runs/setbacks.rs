@@ -1,6 +1,7 @@
 //! Attempts that do not finish their run: failures, waits, interruptions and unknown outcomes.
 
-use super::{await_deliveries, begin_failure_branch, end_failure_branch, end_transfer, finish_event, note_dead_letter};
+use super::ends::end_transfer;
+use super::{await_deliveries, begin_failure_branch, end_failure_branch, finish_event, note_dead_letter};
 use crate::formats::Feature;
 use crate::ids::EventId;
 use crate::queue::{Cause, EventEnd, EventRecord, EventState, WorkResult};
@@ -11,13 +12,13 @@ use crate::transfers::{OwnRunChange, TransferState, both_reasons};
 use crate::{as2, gate, legacy, parameter_names, transfers};
 
 /// Each repetition of a mail may arrive. It still survives a few elections even if `EventQueue.maxRetryCount` is 0.
-pub(crate) const REPETITIONS_MIN: u64 = 5;
+const REPETITIONS_MIN: u64 = 5;
 
 /// Other steps record their deliveries or carry a key. An overloaded cluster interrupts them often, and must not fail them for that.
-pub(crate) const HARMLESS_REPETITIONS_MIN: u64 = 100;
+const HARMLESS_REPETITIONS_MIN: u64 = 100;
 
 /// Handles a failed step: retries it after a delay, or gives up.
-pub(crate) fn fail_event(state: &mut State, id: EventId, reason: &str, retryable: bool, cause: Cause) {
+pub(super) fn fail_event(state: &mut State, id: EventId, reason: &str, retryable: bool, cause: Cause) {
     let limit = state.parameters.number(parameter_names::MAX_RETRY_COUNT, 5);
     let Some(event) = state.queue.events().get(&id).cloned() else { return };
     let failures = event.failures + 1;
@@ -57,7 +58,7 @@ fn report_retry(state: &mut State, event: &EventRecord, reason: &str) {
 }
 
 /// Schedules a step to run again later, without counting a failure.
-pub(crate) fn let_event_wait(state: &mut State, id: EventId, reason: &str, delay_ms: u64) {
+pub(super) fn let_event_wait(state: &mut State, id: EventId, reason: &str, delay_ms: u64) {
     if await_deliveries(state, id) {
         return;
     }
@@ -79,7 +80,7 @@ pub(crate) fn let_event_wait(state: &mut State, id: EventId, reason: &str, delay
 }
 
 /// Handles a permanent failure: the route's failure steps run once, and then the event becomes a dead letter.
-pub(crate) fn give_up(state: &mut State, id: EventId, reason: &str) {
+pub(super) fn give_up(state: &mut State, id: EventId, reason: &str) {
     if let Some(event) = state.queue.events().get(&id).filter(|event| state.runs.is_delivery_in_doubt(event)) {
         let file = as2::name_delivery_in_doubt(state, event);
         let reason = format!("{file} may have been delivered, and the site cannot be asked: {reason}");
@@ -111,7 +112,7 @@ pub(crate) fn bury_event(state: &mut State, id: EventId, reason: &str) {
 }
 
 /// Stops the event, and tells the recipients of mails about holds. A recovery lists its unknown outcomes itself.
-pub(crate) fn report_outcome_unknown(state: &mut State, id: EventId, step: u32, reason: &str) {
+pub(super) fn report_outcome_unknown(state: &mut State, id: EventId, step: u32, reason: &str) {
     let event = state.queue.events().get(&id).filter(|_| state.formats().has(crate::Feature::BalancedDays)).cloned();
     let reason = match event.map(|event| crate::holds::queue_hold_mail(state, &event, step)) {
         Some(Err(failure)) => format!("{reason} (no mail was sent: {failure})"),
@@ -139,7 +140,7 @@ pub(crate) fn mark_outcome_unknown(state: &mut State, id: EventId, step: u32, re
 }
 
 /// Puts a returned event back into the queue, unless its step has been interrupted too often.
-pub(crate) fn return_event(state: &mut State, result: &WorkResult) {
+pub(super) fn return_event(state: &mut State, result: &WorkResult) {
     if let Some(StepReport { kind, result: StepResult::Failed { message }, .. }) = result.steps.last()
         && state.formats().has(Feature::SafeRecovery)
     {

@@ -1,6 +1,7 @@
 //! Runs that expire, or whose worker never reports.
 
-use super::{drop_results, fail_event, finish_event, give_up, record_spare_reports, report_outcome_unknown};
+use super::setbacks::{fail_event, give_up, report_outcome_unknown};
+use super::{drop_results, finish_event, record_spare_reports};
 use crate::ids::{EventId, NodeId};
 use crate::queue::{Cause, EventEnd, EventState, LeaseLoss, expired_events, scan_leases, wake_events};
 use crate::state::State;

@@ -17,7 +17,6 @@ use super::lane::{Lane, LaneCounts};
 use crate::ids::{BlobId, EventId, LaneId, NodeId};
 use crate::names::{AccountName, EventKey};
 use crate::ordered_map::{OrderedMap, OrderedSet};
-use crate::state::State;
 
 use super::site_lines::SiteLines;
 pub(crate) use lines::Lines;
