@@ -225,6 +225,28 @@ async fn a_company_name_becomes_the_display_name() {
 }
 
 #[actix_web::test]
+async fn a_files_page_has_the_display_name_and_one_time_of_receipt() {
+    use flotilla_model::{Command, FileCommand};
+
+    let harness = upgraded().await;
+    crate::queue::add_account(&harness.log, "slow");
+    let mut upload = crate::scenes::stored("slow", 1);
+    let Command::Files(FileCommand::StoreFile(store)) = &mut upload else { panic!("not an upload") };
+    store.file.now_ms += 5000;
+    harness.log.apply(upload);
+    let change = flotilla_api::AccountChange { display_name: Some("Slow Ltd".to_owned()), ..Default::default() };
+    harness.local().put_account("slow", &change, None).await.unwrap();
+
+    let root = Console::of(&harness, "root").await;
+    let page = root.read("/console/files/1").await;
+    let line = |text: &str| page.lines().find(|line| line.contains(text)).unwrap();
+    let last_time = |text: &str| line(text).rsplit_once("<time").unwrap().1;
+    assert!(line("Transfer log</a> /").contains("Slow Ltd"), "{page}");
+    assert_eq!(last_time("<strong>Received</strong>"), last_time("<strong>Saved</strong>"));
+    harness.stop().await;
+}
+
+#[actix_web::test]
 async fn a_removed_accounts_file_does_not_get_the_display_name_of_its_successor() {
     use flotilla_model::{Command, FilePath, PutAccount, RemoveAccount, RemoveFile};
 
