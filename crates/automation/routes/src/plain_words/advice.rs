@@ -60,6 +60,9 @@ const PAGES: &[(&[&str], &str, &str)] = &[
     (&["review access"], "Access review", "access"),
     (&["approval status"], "Approvals", "approvals"),
     (&["admin list", "admin unlock"], "Administrators", "administrators"),
+    (&["account set --new-password"], "Partners (edit the main login)", "accounts"),
+    (&["account login set --new-password"], "Partners (edit another login)", "accounts"),
+    (&["account key remove"], "Partners (remove the key from its login)", "accounts"),
 ];
 
 /// Whether a word is a real name that is safe in an address, and not a flag or a stand-in such as `NAME`.

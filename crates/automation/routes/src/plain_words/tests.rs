@@ -142,3 +142,11 @@ fn the_patterns_fit_the_messages_in_the_sources() {
     }
     assert!(unused.is_empty(), "no pattern fits a message of {unused:?}");
 }
+
+#[test]
+fn the_remedies_for_a_partners_credentials_lead_to_a_page() {
+    for command in ["set ACCOUNT --new-password", "login set ACCOUNT LOGIN --new-password", "key remove NAME KEY"] {
+        let shown = advice_for_mail(&format!("run 'flotilla account {command}'"), "");
+        assert!(shown.starts_with("open Partners") && shown.ends_with("</console/accounts>"), "{shown}");
+    }
+}
