@@ -99,7 +99,7 @@ struct FilesPage {
     filter: Filter,
     states: Vec<TransferState>,
     transfers: Vec<TransferView>,
-    failed: usize,
+    failed: transfers::FailedMatches,
     gaps: Vec<RecordGap>,
     pager: Pager,
 }

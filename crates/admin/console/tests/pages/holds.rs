@@ -80,6 +80,8 @@ async fn a_delegate_decides_about_the_files_of_their_own_accounts_only() {
     let page = console.send("/console/queue/events/3", &form("1")).await.text().await.unwrap();
     assert!(page.contains("Rejected</strong> by dora: sent by mistake"), "{page}");
     assert!(page.contains(">Rejected</span>"), "{page}");
+    let log = console.read("/console/files").await;
+    assert!(log.contains("1 failed, including 1 rejected"), "{log}");
     let rejected = dora.transfer(3).await.unwrap();
     assert!(rejected.is_rejected && rejected.state.starts_with("Failed"), "{rejected:?}");
     assert_eq!(rejected.holds[0].copies, None);

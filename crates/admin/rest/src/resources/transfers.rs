@@ -79,23 +79,31 @@ pub(super) fn page(
     rows.page(records, &search, &coverage)
 }
 
+#[derive(Default)]
+pub struct FailedMatches {
+    pub total: usize,
+    /// The part of the total that an operator has rejected.
+    pub rejected: usize,
+}
+
 /// Returns a page of matching transfers, the number of matches, and how many of them failed. Used by the console.
 pub async fn search(
     admin: &Admin,
     ReadOf(scope): ReadOf,
     query: TransferQuery,
     part: Part,
-) -> Result<(FoundRecords<TransferView>, usize), ApiError> {
+) -> Result<(FoundRecords<TransferView>, FailedMatches), ApiError> {
     let state = admin.view().state;
     let wanted = TransferFilter::new(query, scope)?.for_people(&state);
     let found = move |records: Records<'_>| {
         let mut rows = CountedRows::new(part);
-        let mut failed = 0;
+        let mut failed = FailedMatches::default();
         let search = wanted.search(rows.order());
         let coverage = wanted.find(records, &search, |visible| {
             let row = visible.row();
             rows.add(row.id.0, row.stored_ms, || describe_found(records.state, visible, &wanted))?;
-            failed += usize::from(row.standing().state.is_failure());
+            failed.total += usize::from(row.standing().state.is_failure());
+            failed.rejected += usize::from(row.is_rejected());
             ControlFlow::Continue(())
         });
         let found = rows.found(records, &search, &coverage, |row, column| match column {
