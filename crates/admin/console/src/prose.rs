@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use askama::Template;
+use flotilla_api::sentences::setting_groups::GROUPS;
 use flotilla_routes::{AdvicePart, advice_parts, plain_reason, reason_parts};
 use jiff::Timestamp;
 use regex_lite::Regex;
@@ -78,8 +79,19 @@ pub(super) fn names_file(reason: &str, path: &str) -> bool {
     plain_reason(reason).starts_with(&format!("{path} "))
 }
 
+/// Splits a remedy such as `add NAME to PARAMETER` into its beginning and the link to the setting.
+fn split_at_setting(remedy: &str) -> Option<(&str, AdvicePart)> {
+    let (_, name) = remedy.rsplit_once(" to ")?;
+    GROUPS.iter().find_map(|group| {
+        let (_, label) = group.settings().find(|(known, _)| *known == name)?;
+        let path = format!("/console/settings/{}?show={name}", group.id);
+        Some((remedy.strip_suffix(name)?, AdvicePart::Page { title: format!("“{label}”"), path }))
+    })
+}
+
 pub(super) fn with_links(remedy: &str) -> askama::Result<String> {
-    advice_parts(remedy).iter().map(html_of).collect()
+    let (beginning, setting) = split_at_setting(remedy).unzip();
+    advice_parts(beginning.unwrap_or(remedy)).iter().chain(&setting).map(html_of).collect()
 }
 
 /// Like [`with_links`], for a message that may quote a partner.
@@ -118,6 +130,13 @@ mod tests {
             assert_eq!(with_links(text).unwrap(), text);
             assert_eq!(original(text).unwrap(), "");
         }
+    }
+
+    #[test]
+    fn a_setting_to_extend_is_linked_by_its_label() {
+        let html = with_links("add administrator:dora to Access.keepLeaverCredentials").unwrap();
+        assert!(html.starts_with("add administrator:dora to <a "), "{html}");
+        assert!(html.ends_with("Credentials\">“Partners that stay open after staff leave”</a>"), "{html}");
     }
 
     #[test]
