@@ -35,6 +35,15 @@ pub(super) static CUSTOMERS: [Customer; 11] = [
 ];
 static INVITED: Customer = Customer { account: "kestrel", name: "Kestrel Aviation", number: 470_012 };
 
+/// An account that a visitor has added keeps its own name.
+pub(super) fn display_name(account: &str) -> &str {
+    if account == "core" {
+        return "Core banking system";
+    }
+    let customer = CUSTOMERS.iter().chain([&INVITED]).find(|customer| customer.account == account);
+    customer.map_or(account, |customer| customer.name)
+}
+
 /// Configures the cluster in the first run only, so that a visitor's changes outlive a restart.
 pub(super) async fn apply_once(bank: &Bank, cluster: &LocalCluster) -> Result<()> {
     let applied = bank.folder.join("bank.toml");
@@ -60,6 +69,7 @@ fn as_toml(value: &Value) -> Result<String> {
 fn adapted(ports: &Ports, fingerprint: &str) -> Result<Value> {
     let changes = CHANGES
         .replace("@PARTNERS@", &ports.partners.to_string())
+        .replace("@CORE@", display_name("core"))
         .replace("@MAIL@", &ports.mail.to_string())
         .replace("@HOST@", &ports.host.to_string())
         .replace("@WAREHOUSE@", &ports.warehouse.to_string())

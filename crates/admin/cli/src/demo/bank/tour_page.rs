@@ -6,7 +6,7 @@ use askama::Template;
 use flotilla_api::{ClusterStatus, NodeRole, Page, TransferView};
 use serde::de::DeserializeOwned;
 
-use super::configuration::CUSTOMERS;
+use super::configuration::display_name;
 use super::journal::{Receiver, ReceiverCounts};
 use super::nodes::DemoNode;
 use super::tour::TourProgress;
@@ -101,10 +101,9 @@ fn node_row(node: &DemoNode, status: Option<&ClusterStatus>) -> TourNode {
 }
 
 fn file_row(transfer: TransferView) -> TourFile {
-    let customer = CUSTOMERS.iter().find(|customer| customer.account == transfer.account);
     TourFile {
         transfer: transfer.id.0,
-        partner: customer.map_or(transfer.account.as_str(), |customer| customer.name).to_owned(),
+        partner: display_name(&transfer.account).to_owned(),
         name: transfer.path.rsplit('/').next().unwrap_or_default().to_owned(),
         node: or_dash(transfer.worker_node),
         state: if transfer.is_rejected {
