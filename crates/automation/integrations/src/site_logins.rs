@@ -19,6 +19,8 @@ const TRUSTED_WAIT_MS: u64 = 5000;
 const REPEAT_MS: u64 = 60_000;
 /// A test runs on all nodes at the same time, so a login rejected within this interval counts for the other nodes too.
 const SAME_TEST_MS: u64 = 3000;
+/// The longest wait for a turn in which to record a rejection.
+const REJECTION_WAIT_MS: u64 = 2000;
 const TURN_POLL: Duration = Duration::from_millis(20);
 /// The end of a turn is reported again after a failure, since steps are often interrupted because the node has lost its majority.
 const REPORT_ATTEMPTS: u32 = 10;
@@ -106,16 +108,8 @@ impl Services {
             if is_trusted || is_down || (site.secret.is_none() && row.rejected_logins == 0) {
                 break;
             }
-            if row.turn_until_ms <= now_ms() {
-                let requested_ms = *login.turn_requested_ms.insert(now_ms());
-                let news = SiteNews::LoginBegins { rejected_logins: row.rejected_logins };
-                match self.log.propose(login.command(news, requested_ms)).await {
-                    Err(ProposalError::Rejected(Rejection::ConditionFailed)) => login.turn_requested_ms = None,
-                    taken => {
-                        login.has_turn = taken.is_ok();
-                        break;
-                    }
-                }
+            if login.request_turn(&row).await {
+                break;
             }
             tokio::time::sleep(TURN_POLL).await;
         }
@@ -165,6 +159,33 @@ impl<'a> Login<'a> {
         })
     }
 
+    /// Returns `false` if another login came first.
+    async fn request_turn(&mut self, row: &SiteState) -> bool {
+        if row.turn_until_ms > now_ms() {
+            return false;
+        }
+        let requested_ms = *self.turn_requested_ms.insert(now_ms());
+        let news = SiteNews::LoginBegins { rejected_logins: row.rejected_logins };
+        let taken = self.services.log.propose(self.command(news, requested_ms)).await;
+        if matches!(taken, Err(ProposalError::Rejected(Rejection::ConditionFailed))) {
+            self.turn_requested_ms = None;
+            return false;
+        }
+        self.has_turn = taken.is_ok();
+        true
+    }
+
+    /// Lets only one of several concurrent rejections count, because each lengthens the site's pause.
+    async fn take_turn_for_rejection(&mut self) {
+        let deadline_ms = now_ms() + REJECTION_WAIT_MS;
+        while let Some(row) = self.row().filter(|row| row.rejected_logins == 0) {
+            if self.request_turn(&row).await || now_ms() >= deadline_ms {
+                return;
+            }
+            tokio::time::sleep(TURN_POLL).await;
+        }
+    }
+
     /// Records the result of a request.
     pub(crate) async fn end(self, error: Option<&SiteError>) {
         self.end_with(error, error.is_some_and(SiteError::concerns_site)).await;
@@ -172,8 +193,11 @@ impl<'a> Login<'a> {
 
     /// `is_down` tells whether the error would stop every file.
     pub(crate) async fn end_with(mut self, error: Option<&SiteError>, is_down: bool) {
-        self.services.note(self.name.as_str(), &error.map_or(Ok(()), Err));
+        if !self.has_turn && matches!(error, Some(SiteError::LoginRejected(_))) {
+            self.take_turn_for_rejection().await;
+        }
         let Some(row) = self.row() else { return };
+        self.services.note(self.name.as_str(), &error.map_or(Ok(()), Err));
         let is_known = |reason: &str| {
             row.failure.as_ref().is_some_and(|failure| failure.reason == reason && failure.at_ms + REPEAT_MS > now_ms())
         };

@@ -108,6 +108,10 @@ impl Services {
         if login.has_turn || session.is_err() || caller == LoginPurpose::Probe {
             login.end_with(session.as_ref().err(), session.is_err()).await;
         }
+        // The secret may have been corrected during the wait for a turn.
+        if is_step && self.site_version(name) != Some(row.version) {
+            return Err(ConnectError::Busy(name.to_owned()));
+        }
         Ok(session?)
     }
 
@@ -186,11 +190,16 @@ impl Services {
         reason.map_or(Ok(()), |reason| Err(ConnectError::HeldBack(reason)))
     }
 
-    /// Records the result of a request to a site, unless the result concerns only one file or folder.
-    pub async fn note_site(&self, name: &str, error: Option<&SiteError>) {
+    /// The version of the site's present settings.
+    pub fn site_version(&self, name: &str) -> Option<u64> {
+        self.row(Integration::SITE, name).ok().map(|(_, row)| row.version)
+    }
+
+    /// Records the result of a request to a site, unless it concerns only one file or folder, or a former `version` of the settings.
+    pub async fn note_site(&self, name: &str, version: u64, error: Option<&SiteError>) {
         let is_news = error.is_none_or(is_of_site);
-        if is_news && let Ok((name, row)) = self.row(Integration::SITE, name) {
-            Login::new(self, name, row.version).end(error).await;
+        if is_news && let Ok(name) = IntegrationName::parse(name) {
+            Login::new(self, name, version).end(error).await;
         }
     }
 

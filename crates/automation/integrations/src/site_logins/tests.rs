@@ -84,3 +84,24 @@ async fn an_interrupted_login_gives_its_turn_back() {
     let is_free = |view: &View| view.state.integrations.site_states().get(&name) == Some(&SiteState::default());
     tokio::time::timeout(Duration::from_secs(60), log.wait_for(is_free)).await.expect("the turn has ended");
 }
+
+#[tokio::test]
+async fn concurrent_rejections_count_once_and_only_against_their_settings() {
+    let (log, name) = log_with_site();
+    let services = services(Arc::clone(&log));
+    let rejections = || log.state().integrations.site_states().get(&name).map_or(0, |row| row.rejected_logins);
+    let rejection = SiteError::LoginRejected("401".to_owned());
+    let reject = |version| services.note_site("bank", version, Some(&rejection));
+
+    let former = services.site_version("bank").unwrap();
+    let mut integration = log.state().integrations.get(&name).cloned().unwrap();
+    integration.secret = Some(Sealed(vec![2]));
+    let correction = PutIntegration { name: name.clone(), integration, expected_version: None, now_ms: now_ms() };
+    log.apply(Command::Integrations(correction));
+    reject(former).await;
+    assert_eq!(rejections(), 0);
+
+    let present = services.site_version("bank").unwrap();
+    tokio::join!(reject(present), reject(present), reject(present));
+    assert_eq!(rejections(), 1);
+}

@@ -91,6 +91,8 @@ pub(super) struct StepRun<'a> {
     progress: &'a Progress,
     files: Vec<WorkFile>,
     lookups: Arc<Lookups>,
+    /// The version of the site's settings with which the step has last connected.
+    site_version: parking_lot::Mutex<Option<u64>>,
 }
 
 fn listed(names: impl ExactSizeIterator<Item = impl ToString>) -> String {
@@ -112,7 +114,7 @@ impl<'a> StepRun<'a> {
         let state = steps.log.view().state;
         let files = state.runs.work_files(&work.event);
         let lookups = Arc::new(Lookups::of(&state, &work.event));
-        Self { steps, work, index, progress, files, lookups }
+        Self { steps, work, index, progress, files, lookups, site_version: parking_lot::Mutex::new(None) }
     }
 
     pub(super) async fn run(&self, step: &Step, seen: &StepWatch<'_>) -> Report {

@@ -333,7 +333,7 @@ impl Fetching<'_> {
             Setback::Unsettled(error) => {
                 let message = format!("the download of {:?} was interrupted: {error}", readable(path));
                 let retryable = error.is_retryable();
-                Box::pin(self.run.steps.services.note_site(&self.step.site, Some(&error))).await;
+                self.run.note_site(&self.step.site, Some(&error)).await;
                 return Err(StepFailure::Failed { message, retryable });
             }
             Setback::Step(other) => return Err(other),

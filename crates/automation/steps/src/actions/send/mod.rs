@@ -89,6 +89,7 @@ impl StepRun<'_> {
             ConnectError::Site(error) => error.into(),
             other => StepFailure::permanent(other),
         })?;
+        *self.site_version.lock() = self.steps.services.site_version(site);
         self.confined(session)
     }
 
@@ -109,8 +110,13 @@ impl StepRun<'_> {
     }
 
     /// Records in the cluster whether the site has responded. Over HTTPS, only a request can show that.
+    pub(super) async fn note_site(&self, site: &str, error: Option<&SiteError>) {
+        let Some(version) = *self.site_version.lock() else { return };
+        Box::pin(self.steps.services.note_site(site, version, error)).await;
+    }
+
     pub(super) async fn answer_of<T>(&self, site: &str, answer: Result<T, SiteError>) -> Result<T, StepFailure> {
-        Box::pin(self.steps.services.note_site(site, answer.as_ref().err())).await;
+        self.note_site(site, answer.as_ref().err()).await;
         Ok(answer?)
     }
 
@@ -433,7 +439,7 @@ impl Sending<'_> {
     }
 
     async fn note_site(&self, error: Option<&SiteError>) {
-        Box::pin(self.run.steps.services.note_site(self.site, error)).await;
+        self.run.note_site(self.site, error).await;
     }
 }
 
