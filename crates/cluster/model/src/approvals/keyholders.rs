@@ -279,7 +279,10 @@ pub(crate) fn passwords_from_others(state: &State, owner: &AccountName, caller: 
     let authors =
         if caller == owner.as_str() { Keyholders::named(caller) } else { keyholders_of(state, caller, credential) };
     let given = row.sharing.password.iter().chain(&row.sharing.replaced);
-    let from_others = given.filter(|one| !one.by.names.is_subset(&authors.names));
+    let from_others = given.filter(|one| {
+        let has_namesake = one.by.names.iter().any(|name| CredentialMaker::at(name, one.set_ms).has_namesake(state));
+        has_namesake || !one.by.names.is_subset(&authors.names)
+    });
     from_others.filter_map(|one| one.password.hash()).map(str::to_owned).collect()
 }
 

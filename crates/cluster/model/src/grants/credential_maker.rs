@@ -50,6 +50,11 @@ impl CredentialMaker {
         self.people().any(|person| person.name == name)
     }
 
+    /// Whether the name now belongs to an administrator who was added later.
+    pub(crate) fn has_namesake(&self, state: &State) -> bool {
+        administrator_named(state, &self.name).is_some_and(|row| row.created_ms > self.known_ms)
+    }
+
     /// The maker and the co-makers, as far as they have left.
     pub(crate) fn leavers(&self, state: &State, account: Option<&AccountName>) -> Vec<&Self> {
         self.people().filter(|person| person.has_left(state, account)).collect()
@@ -111,7 +116,9 @@ pub fn passwords_known_to_others(state: &State, owner: &LoginName, caller: &str,
     let Some(row) = row.filter(|_| refuses_left_credentials(state)) else { return Vec::new() };
 
     let others = co_makers(state, caller, credential);
-    let stays = |person: &CredentialMaker| person.name == caller || others.iter().any(|one| one.name == person.name);
+    let stays = |person: &CredentialMaker| {
+        !person.has_namesake(state) && (person.name == caller || others.iter().any(|one| one.name == person.name))
+    };
     let current = ReplacedPassword::of(row);
     let given = current.iter().chain(&row.password_record.replaced);
     given.filter(|one| !one.maker.people().all(stays)).map(|one| one.hash.clone()).collect()

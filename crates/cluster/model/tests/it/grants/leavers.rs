@@ -392,6 +392,14 @@ fn a_password_from_staff_is_remembered_after_its_replacement() {
     let stored = String::from_utf8_lossy(&bytes);
     assert!(stored.contains(r#""replaced":[{"hash":"given","maker":{"name":"ada","#));
     assert!(stored.contains(r#""replaced":[{"password":"#));
+
+    let mut namesake = administrator("ada", AdministratorRole::Administrator);
+    if let Command::Administrators(PutAdministrator { now_ms, .. }) = &mut namesake {
+        *now_ms = state.clock_ms() + 1000;
+    }
+    apply(&mut state, [removal("ada"), namesake]);
+    assert_eq!(grants::passwords_known_to_others(&state, &partner, "ada", "password"), ["given"]);
+    assert_eq!(grants::passwords_known_to_others(&state, &colleague, "ada", "password").len(), 2);
 }
 
 #[test]
