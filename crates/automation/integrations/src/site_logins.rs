@@ -104,7 +104,8 @@ impl Services {
             }
             let is_trusted = turns.trusts_success(&row, began_ms, now_ms());
             // If the site is down, each waiting login would otherwise time out, one after another.
-            let is_down = row.rejected_logins == 0 && row.failure.is_some_and(|failure| failure.at_ms >= began_ms);
+            let is_down =
+                row.rejected_logins == 0 && row.failure.as_ref().is_some_and(|failure| failure.at_ms >= began_ms);
             if is_trusted || is_down || (site.secret.is_none() && row.rejected_logins == 0) {
                 break;
             }
