@@ -286,6 +286,13 @@ pub(crate) fn passwords_from_others(state: &State, owner: &AccountName, caller: 
     from_others.filter_map(|one| one.password.hash()).map(str::to_owned).collect()
 }
 
+/// The cluster's clock may lag behind the time at which the author was added, who would then pass for a namesake.
+fn time_of_setting(state: &State, by: Author<'_>) -> u64 {
+    let name = name_of(by).filter(|_| state.formats().has(crate::Feature::StaffPermits));
+    let author = name.and_then(|name| administrator_named(state, name));
+    state.header.clock_ms.max(author.map_or(0, |row| row.created_ms))
+}
+
 /// Records who has seen the password, token or certificate that a command has just stored. `recorded` has the author's keyholders from
 /// before the command.
 pub(super) fn note_sharing(state: &mut State, by: Author<'_>, recorded: Option<Keyholders>, command: &Command) {
@@ -314,7 +321,7 @@ pub(super) fn note_sharing(state: &mut State, by: Author<'_>, recorded: Option<K
     match credential {
         None => {
             let password = row.password.clone();
-            let set_ms = state.header.clock_ms;
+            let set_ms = time_of_setting(state, by);
             let outlasts_replacement =
                 name_of(by).is_some() && state.approvals.policy().is_some() && keeps_password_authors(state);
             let from_staff = sharing.password.take().filter(|given| !given.by.names.is_empty());
