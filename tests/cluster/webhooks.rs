@@ -72,6 +72,8 @@ async fn a_step_is_repeated_only_after_a_clear_refusal() -> Result<()> {
         "520 ",
         "524 ",
         "408 Request Timeout",
+        "409 Conflict",
+        "303 See Other",
     ]
     .into_iter()
     .enumerate()

@@ -118,9 +118,9 @@ async fn a_message_in_doubt_is_repeated_unchanged_and_a_failed_one_is_sealed_aga
     let posted = bob.request().await?;
     ids.push(posted.message_id());
     let redirect = Document { headers: [("Location", bob.url.as_str())].into_iter().collect(), body: Vec::new() };
-    posted.answer("303 See Other", Some(&redirect)).await?;
+    posted.answer("307 Temporary Redirect", Some(&redirect)).await?;
     reaches(&scene, 0, transfer, FAILED, "redirects are not followed").await?;
-    scene.shows("integration list", "303 See Other").await?;
+    scene.shows("integration list", "307 Temporary Redirect").await?;
 
     scene.run(&format!("queue retry {event}")).await?;
     let posted = bob.request().await?;

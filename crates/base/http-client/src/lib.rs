@@ -10,7 +10,7 @@ use std::time::Duration;
 use hyper_util::client::proxy::matcher::Matcher;
 use reqwest::header::CONNECTION;
 use reqwest::redirect::Policy;
-use reqwest::{Client, ClientBuilder, RequestBuilder, Url};
+use reqwest::{Client, ClientBuilder, RequestBuilder, StatusCode, Url};
 use rustls::ClientConfig;
 
 pub use proxy_variables::{ProxyVariableError, check_proxy_variables, ignored_proxy_exceptions};
@@ -61,6 +61,14 @@ impl HttpPeer {
 /// without announcing that, and a request that is sent at that moment has an unknown outcome.
 pub fn is_without_tunnel(url: &str) -> bool {
     Url::parse(url).is_ok_and(|url| url.scheme() == "http")
+}
+
+/// Whether a status below 500 leaves it open if the receiver of a delivery has acted on it.
+///
+/// A server may redirect after it has taken a file, and reports a conflict for one that it already has. Proxies return 408 or 499 when they
+/// give up on a receiver that is still working.
+pub fn is_inconclusive(status: StatusCode) -> bool {
+    matches!(status.as_u16(), 302 | 303 | 408 | 409 | 499)
 }
 
 /// Whether `NO_PROXY` has the entry `*`. The library applies that entry to names, but not to addresses.

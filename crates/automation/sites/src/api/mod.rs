@@ -138,8 +138,7 @@ impl ApiClient {
         match status.as_u16() {
             200 if is_page => Err(SiteError::Interrupted(answer)),
             200..=299 => Ok(format!("confirmed by the server with {status}{detail}")),
-            // A server may redirect after it has taken a file, and reports a conflict for one that it already has.
-            302 | 303 | 409 => Err(SiteError::Interrupted(answer)),
+            _ if flotilla_http_client::is_inconclusive(status) => Err(SiteError::Interrupted(answer)),
             301 | 307 | 308 | 404 | 410 => Err(SiteError::Refused(format!("{answer}; check the address and `method`"))),
             403 => Err(self.explain_forbidden(&answer).await),
             412 if !self.puts() => Err(SiteError::Refused(answer)),

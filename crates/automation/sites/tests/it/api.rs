@@ -21,6 +21,8 @@ const LOCATIONS: &str = r#"
     location /busy { add_header Retry-After 5 always; return 503; }
     location /moved { return 307 https://127.0.0.1:1/; }
     location /broken { return 500; }
+    location /slow { return 408 'timeout'; }
+    location /known { return 409; }
     location /silent { return 444; }
     location /login { default_type text/html; return 200 '<p>Log in'; }
     location /plain { default_type text/html; return 200 'OK $http_authorization'; }
@@ -94,6 +96,8 @@ async fn only_a_clear_refusal_counts_as_not_delivered() -> Result<()> {
         ("moved", "fails"),
         ("busy", "retries"),
         ("broken", "unknown"),
+        ("slow", "unknown"),
+        ("known", "unknown"),
         ("silent", "unknown"),
         ("login", "unknown"),
     ] {

@@ -21,13 +21,11 @@ pub(super) enum Verdict {
 pub(super) fn judge(status: StatusCode, names_time: bool) -> Verdict {
     match status.as_u16() {
         200..=299 => Verdict::Accepted,
-        // 407 comes from a proxy that has not forwarded anything. 409 is a conflict with the receiver's current state, such as an earlier
-        // attempt that is still running. 425 and 429 are temporary by definition.
-        407 | 409 | 425 | 429 => Verdict::RefusedForNow,
+        _ if flotilla_http_client::is_inconclusive(status) => Verdict::Unknown,
+        // 407 comes from a proxy that has not forwarded anything. 425 and 429 are temporary by definition.
+        407 | 425 | 429 => Verdict::RefusedForNow,
         // RFC 9110, 15.5.14: with a retry time, the limit is temporary.
         413 if names_time => Verdict::RefusedForNow,
-        // nginx and others use 499 when a connection was closed while the receiver was working.
-        408 | 499 => Verdict::Unknown,
         // Redirects are not followed, so the route must have the right address.
         300..=498 => Verdict::Refused,
         _ => Verdict::Unknown,
@@ -52,8 +50,8 @@ mod tests {
         for code in 100..1000 {
             let expected = match code {
                 200..=299 => Verdict::Accepted,
-                407 | 409 | 425 | 429 => Verdict::RefusedForNow,
-                408 | 499 => Verdict::Unknown,
+                407 | 425 | 429 => Verdict::RefusedForNow,
+                302 | 303 | 408 | 409 | 499 => Verdict::Unknown,
                 300..=498 => Verdict::Refused,
                 _ => Verdict::Unknown,
             };

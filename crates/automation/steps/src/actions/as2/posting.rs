@@ -53,9 +53,9 @@ impl PostFailure {
             text if text.is_empty() => text,
             text => format!(": {text}"),
         };
-        let is_in_doubt = status.is_server_error();
+        let is_in_doubt = status.is_server_error() || flotilla_http_client::is_inconclusive(status);
         let is_retryable =
-            is_in_doubt || [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS].contains(&status);
+            status.is_server_error() || [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS].contains(&status);
         let is_down = matches!(status.as_u16(), 502..=504);
         Self { reason: format!("the response was {status}{detail}"), is_in_doubt, is_retryable, is_down }
     }
@@ -272,11 +272,13 @@ mod tests {
     }
 
     #[test]
-    fn only_server_errors_leave_a_message_in_doubt() {
+    fn only_a_clear_refusal_ends_the_doubt_about_a_message() {
         for (status, is_in_doubt, is_retryable) in [
+            (303, true, false),
             (307, false, false),
             (403, false, false),
-            (408, false, true),
+            (408, true, true),
+            (409, true, false),
             (429, false, true),
             (500, true, true),
             (504, true, true),
