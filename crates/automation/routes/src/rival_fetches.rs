@@ -1,17 +1,19 @@
-//! Finds a folder at a site from which several accounts fetch the same files, while one of them removes those files.
+//! Finds `fetch` steps that get in each other's way at a site, because one removes files or a marker that the other needs.
 
 use flotilla_model::{AccountName, ActionKind, State, Step, routes};
 
 use crate::sharing::includes;
-use crate::{FetchStep, StepChange};
+use crate::{FetchStep, Marker, StepChange};
 
 /// The routes of a site that are compared. An `apply` repeats the search for each schedule.
 const COMPARED_MAX: usize = 1000;
 
-/// The `fetch` steps whose stored settings contain this text. The others are not parsed.
-fn fetches(steps: &[Step], text: &str) -> Vec<FetchStep> {
-    let has_text =
-        |step: &&Step| matches!(step, Step::Action { kind: ActionKind::Fetch, settings } if settings.contains(text));
+/// The `fetch` steps whose stored settings contain one of these texts. The others are not parsed.
+fn fetches(steps: &[Step], texts: &[&str]) -> Vec<FetchStep> {
+    let has_text = |step: &&Step| match step {
+        Step::Action { kind: ActionKind::Fetch, settings } => texts.iter().any(|text| settings.contains(text)),
+        _ => false,
+    };
     let parsed = steps.iter().filter(has_text).filter_map(|step| match StepChange::of(step)? {
         StepChange::Fetch(fetch) => Some(fetch),
         _ => None,
@@ -35,11 +37,38 @@ fn takes_files_of(wide: &FetchStep, narrow: &FetchStep) -> bool {
     if narrow.names.is_empty() { takes("*") } else { narrow.names.iter().any(|name| takes(name.as_str())) }
 }
 
-fn compete(one: &FetchStep, other: &FetchStep) -> bool {
+/// Whether `outer` lists the folder of `inner`.
+fn enters_folder_of(outer: &FetchStep, inner: &FetchStep) -> bool {
+    let top = folder_of(outer);
+    let Some(rest) = folder_of(inner).strip_prefix(top) else { return false };
+    let is_below = top.is_empty() || rest.starts_with('/');
+    let is_excluded = |folder: &str| outer.exclude.iter().any(|pattern| includes(pattern, folder));
+    rest.is_empty() || (outer.recursive && is_below && !rest.split('/').filter(|one| !one.is_empty()).any(is_excluded))
+}
+
+/// Whether both steps list one folder, and at least one of them removes files there.
+fn meet(one: &FetchStep, other: &FetchStep) -> bool {
     one.site == other.site
-        && folder_of(one) == folder_of(other)
+        && (enters_folder_of(one, other) || enters_folder_of(other, one))
         && [one, other].iter().any(|step| step.deletes || step.move_to.is_some())
-        && (takes_files_of(one, other) || takes_files_of(other, one))
+}
+
+fn compete(one: &FetchStep, other: &FetchStep) -> bool {
+    meet(one, other) && (takes_files_of(one, other) || takes_files_of(other, one))
+}
+
+/// Whether the steps wait for the same marker, but for different files.
+fn share_marker(one: &FetchStep, other: &FetchStep) -> bool {
+    let covers_several_files = |pattern: &str| Marker(pattern).of("a.xml") == Marker(pattern).of("a.csv");
+    one.marker.as_deref().is_some_and(covers_several_files)
+        && one.marker == other.marker
+        && (one.names != other.names || one.exclude != other.exclude)
+        && meet(one, other)
+}
+
+/// The texts of which a step's settings contain at least one if the step can meet `own`.
+fn hints(own: &FetchStep) -> [&str; 2] {
+    [folder_of(own), r#""recursive":true"#]
 }
 
 fn has_rival(state: &State, own: &FetchStep, accounts: &[AccountName]) -> bool {
@@ -52,17 +81,41 @@ fn has_rival(state: &State, own: &FetchStep, accounts: &[AccountName]) -> bool {
     state.routes.with_integration(&own.site).take(COMPARED_MAX).any(|(owner, kind, route)| {
         let shared = kind.filter(|_| owner.is_none()).and_then(|kind| state.routes.shared_routes().get(kind));
         let mut users = shared.into_iter().flat_map(|row| routes::accounts_of_route(state, row)).chain(owner);
-        fetches(&route.steps, folder_of(own)).iter().any(|other| compete(own, other))
+        fetches(&route.steps, &hints(own)).iter().any(|other| compete(own, other))
             && users.any(|user| !accounts.contains(user))
     })
 }
 
+/// Whether another step needs the marker of `own`, which is one of `steps`, for other files.
+fn has_shared_marker(state: &State, own: &FetchStep, steps: &[Step]) -> bool {
+    let Some(marker) = own.marker.as_deref() else { return false };
+    let has_marker = |steps: &[Step]| fetches(steps, &[marker]).iter().any(|other| share_marker(own, other));
+    if has_marker(steps) {
+        return true;
+    }
+    if differs_by_account(&own.site) || differs_by_account(folder_of(own)) || differs_by_account(marker) {
+        return false;
+    }
+    let stored = || state.routes.with_integration(&own.site).take(COMPARED_MAX).map(|(.., route)| route);
+    // A draft would otherwise be compared with the version that it replaces.
+    stored().any(|route| route.steps == steps) && stored().any(|route| has_marker(&route.steps))
+}
+
 /// A warning about the first such step. It does not name the other account, which may belong to another unit.
 pub fn rival_fetch_warning(state: &State, steps: &[Step], accounts: &[AccountName]) -> Option<String> {
-    let step = fetches(steps, "").into_iter().find(|own| has_rival(state, own, accounts))?;
+    let own = fetches(steps, &[""]);
+    if let Some(step) = own.iter().find(|step| has_rival(state, step, accounts)) {
+        return Some(format!(
+            "several accounts fetch the same files from {}, and the first to remove a file takes it from the others: \
+             separate them with folder, names or exclude",
+            step.site
+        ));
+    }
+    let step = own.iter().find(|step| has_shared_marker(state, step, steps))?;
     Some(format!(
-        "several accounts fetch the same files from {}, and the first to remove a file takes it from the others: \
-         separate them with folder, names or exclude",
+        "several steps wait for the marker {} at {}, and the first to remove it leaves the files of the others behind: \
+         fetch all files of a marker in one step",
+        step.marker.as_deref()?,
         step.site
     ))
 }
@@ -75,8 +128,12 @@ mod tests {
     use crate::afterwards::tests::steps;
     use crate::test_states::{account, apply, with_accounts};
 
-    #[test]
-    fn accounts_that_take_files_from_each_other_get_a_warning() {
+    fn scheduled(settings: &str) -> Vec<Step> {
+        steps(&format!("schedule every=1h; fetch site=bank {settings}"))
+    }
+
+    /// Three accounts, of which the first has a schedule for each of these settings of `fetch`.
+    fn fetching(schedules: &[&str]) -> State {
         let mut state = with_accounts(3);
         let site = flotilla_model::PutIntegration {
             name: flotilla_model::IntegrationName::parse("bank").unwrap(),
@@ -84,27 +141,70 @@ mod tests {
             expected_version: None,
             now_ms: state.clock_ms(),
         };
-        let schedule = Command::Routes(PutKindRoute {
-            account: account(0),
-            kind: KindPattern::parse("file.scheduled.s").unwrap(),
-            steps: steps("schedule every=1h; fetch site=bank folder=out names=*.xml deletes"),
-            lane: None,
-            priority: None,
-            expected_version: None,
-        });
-        apply(&mut state, [Command::from(site), schedule]);
+        apply(&mut state, [Command::from(site)]);
+        for (number, settings) in schedules.iter().enumerate() {
+            let schedule = Command::Routes(PutKindRoute {
+                account: account(0),
+                kind: KindPattern::parse(&format!("file.scheduled.s{number}")).unwrap(),
+                steps: scheduled(settings),
+                lane: None,
+                priority: None,
+                expected_version: None,
+            });
+            apply(&mut state, [schedule]);
+        }
+        state
+    }
+
+    #[test]
+    fn accounts_that_take_files_from_each_other_get_a_warning() {
+        let state = fetching(&["folder=out names=*.xml deletes"]);
         for (settings, owners, warns) in [
             ("folder=out", 1..2, true),
             ("folder=out", 0..1, false),
             ("folder=out names=*.csv", 1..2, false),
             ("folder=out exclude=*.xml", 1..2, false),
             ("folder=other deletes", 1..2, false),
+            ("recursive", 1..2, true),
+            ("recursive exclude=out", 1..2, false),
+            ("folder=ou recursive", 1..2, false),
+            ("folder=out/old", 1..2, false),
             ("folder=other deletes", 1..3, true),
             ("folder={account} deletes", 1..3, false),
         ] {
             let accounts: Vec<_> = owners.map(account).collect();
             let own = steps(&format!("fetch site=bank {settings}"));
             assert_eq!(rival_fetch_warning(&state, &own, &accounts).is_some(), warns, "{settings}");
+        }
+    }
+
+    #[test]
+    fn a_recursive_step_is_a_rival_in_its_subfolders() {
+        let state = fetching(&["folder=out recursive deletes"]);
+        assert!(rival_fetch_warning(&state, &scheduled("folder=out/reports"), &[account(1)]).is_some());
+    }
+
+    #[test]
+    fn steps_that_take_a_marker_from_each_other_get_a_warning() {
+        for (marker, settings, warns) in [
+            ("READY", "folder=out names=*.csv", true),
+            ("{stem}.ok", "folder=out names=*.csv", true),
+            ("{name}.ok", "folder=out names=*.csv", false),
+            ("READY", "folder=out names=*.xml", false),
+            ("READY", "folder=other names=*.csv", false),
+        ] {
+            let first = format!("folder=out names=*.xml deletes marker={marker}");
+            let second = format!("{settings} marker={marker}");
+            let has_warning = |stored: &[&str], own: &str| {
+                rival_fetch_warning(&fetching(stored), &scheduled(own), &[account(0)]).is_some()
+            };
+            assert_eq!(has_warning(&[&first, &second], &second), warns, "two schedules: {second}");
+            assert_eq!(
+                has_warning(&[], &format!("{first}; fetch site=bank {second}")),
+                warns,
+                "one schedule: {second}"
+            );
+            assert!(!has_warning(&[&first], &second), "a draft that may replace the first: {second}");
         }
     }
 }
