@@ -24,7 +24,9 @@ pub(crate) fn record_activity(state: &mut State, rows: &[Activity], now_ms: u64)
             row.at_ms = state.header.clock_ms;
         }
         crate::links::note_download(state, &mut row);
-        expectations::count_expected_download(state, &row, now_ms);
+        if !crate::links::is_by_third_party(state, &row) {
+            expectations::count_expected_download(state, &row, now_ms);
+        }
         // A fetched file may be replaced or cleaned up, and the recipient of our own link need not be the partner.
         if let Some(blob) = row.fetched.filter(|_| !row.is_through_staff_link()) {
             files::note_download(state, &row.account, &row.path, blob, row.at_ms);

@@ -173,10 +173,15 @@ pub(crate) fn review_logins(state: &mut State, account: &AccountName, new_passwo
     stale.into_iter().for_each(|id| end(state, id, GrantEnd::Cancelled));
 }
 
+/// Whether a login of the account has this mail address.
+pub(crate) fn is_contact(state: &State, account: &AccountName, address: &str) -> bool {
+    state.logins_of(account).any(|login| login.mail().is_some_and(|own| own.eq_ignore_ascii_case(address)))
+}
+
 /// A route may have mailed links to a contact who has now left. They end unless another login of the account still has the address.
 pub(crate) fn cancel_links_to_former(state: &mut State, account: &AccountName, address: Option<String>) {
     let Some(address) = address else { return };
-    if state.logins_of(account).any(|login| login.mail().is_some_and(|own| own.eq_ignore_ascii_case(&address))) {
+    if is_contact(state, account, &address) {
         return;
     }
     let former = state.grants.of_account(account).filter(|(_, grant)| grant.recipient.eq_ignore_ascii_case(&address));

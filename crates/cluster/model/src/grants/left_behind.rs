@@ -56,7 +56,7 @@ fn logins_touched_by<'a>(state: &'a State, maker: &str) -> Vec<&'a Account> {
     rows
 }
 
-pub(super) fn refuses_left_credentials(state: &State) -> bool {
+pub(crate) fn refuses_left_credentials(state: &State) -> bool {
     state.parameters.effective(REFUSE_LEAVER_CREDENTIALS, None).is_some_and(|row| row.value == "true")
 }
 

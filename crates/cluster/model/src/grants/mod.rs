@@ -54,12 +54,12 @@ pub use credentials::{GivenCredential, is_given_pgp_key};
 pub use grant::{Grant, GrantEnd, GrantStatus};
 pub use guests::{GuestAction, guest_grant};
 pub use invitations::{Invitation, TestFile, may_reset, offers_reset};
-pub(crate) use invitations::{cancel_links_to_former, note_test_file, review_logins};
+pub(crate) use invitations::{cancel_links_to_former, is_contact, note_test_file, review_logins};
 pub use left_behind::{
     LeftCredential, credentials_left_by, dormant_makers, is_certificate_of_leaver, is_token_of_leaver, left_by,
     left_with, remedies_after, unmatched_kept_entries,
 };
-pub(crate) use left_behind::{is_closed_after_leaver, refused_with};
+pub(crate) use left_behind::{is_closed_after_leaver, refused_with, refuses_left_credentials};
 pub use lifecycle::check_available;
 pub(crate) use lifecycle::{add, check_new, end, expire, forget_account};
 pub use mail::{GrantMailNote, MailTopic, ProductMail, mail_server, public_url};

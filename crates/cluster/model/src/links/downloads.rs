@@ -1,6 +1,7 @@
 //! Counts the downloads through a link. A download that was resumed, or fetched in ranges, is complete once every byte has been sent.
 
-use super::link::{LinkSubject, LinkedFile};
+use super::link::{LinkMaker, LinkSubject, LinkedFile};
+use crate::formats::Feature;
 use crate::protocol::Protocol;
 use crate::state::State;
 use crate::tracking::{Activity, ActivityKind, LinkDownload};
@@ -56,4 +57,14 @@ pub(crate) fn note_download(state: &mut State, row: &mut Activity) {
         }
     });
     row.fetched = row.fetched.or(completed);
+}
+
+/// Whether an administrator has given the file to somebody who is none of the account's contacts.
+pub(crate) fn is_by_third_party(state: &State, row: &Activity) -> bool {
+    let Some(grant) = row.link_download().and_then(|download| state.grants.get(&download.grant)) else { return false };
+    let is_given_by_hand =
+        grant.link().is_some_and(|link| matches!(link.maker, LinkMaker::Administrator { .. } | LinkMaker::Host));
+    is_given_by_hand
+        && !crate::grants::is_contact(state, &row.account, &grant.recipient)
+        && state.formats().has(Feature::BalancedDays)
 }

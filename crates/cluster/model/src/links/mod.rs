@@ -22,7 +22,7 @@ mod withdrawal;
 
 pub use crate::partners::LinkPolicy;
 pub use access::{check_download, check_open, check_upload, is_enabled, may_make, obstacle};
-pub(crate) use downloads::note_download;
+pub(crate) use downloads::{is_by_third_party, note_download};
 pub use link::{FileRequest, Link, LinkMaker, LinkSubject, LinkedFile};
 pub use making::{LinkTerms, NewLink, NewLinkSubject, lifetime_max_ms, upload_bytes_max};
 pub(crate) use making::{add_link, release_holdings, share_files};

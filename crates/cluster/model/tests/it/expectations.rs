@@ -256,6 +256,38 @@ fn only_the_first_complete_download_counts() {
 }
 
 #[test]
+fn an_administrators_link_meets_a_deadline_only_if_its_recipient_is_a_contact() {
+    for (contact, expected) in [("Ann <Ann@example.org>", (Met, 1)), ("bob@example.org", (Waiting, 0))] {
+        let mut state = crate::links::cluster(Vec::new());
+        let files = ExpectedFiles { kind: ExpectationKind::Fetch, count: 1, ..ExpectedFiles::default() };
+        let Command::Expectations(PutExpectation { key, mut expectation, .. }) = put("b", files) else {
+            unreachable!()
+        };
+        expectation.mail = None;
+        let settings =
+            vec![StoredSetting::Links(Some(links::LinkPolicy::All)), crate::account_settings::contact(contact)];
+        let expect = PutExpectation { key, expectation, expected_version: None, now_ms: CREATED_MS };
+        apply(&mut state, [with("b", settings), expect.into()]);
+        assert_eq!(shown(&mut state, "b"), (Waiting, 0));
+
+        let new = links::NewLink { maker: links::LinkMaker::Host, ..crate::links::link_to_file(&state) };
+        let grant = crate::grants::mailed(&mut state, &AddLink(Box::new(new)).into(), 1);
+        let file = state.grants.get(&grant).unwrap().link().unwrap().files()[0].file.clone();
+        let contents = DownloadedFile { transfer: file.transfer, length: file.length, sha256: file.sha256 };
+        let link = Some(LinkDownload { grant, position: 0, is_made_by_staff: true });
+        let now_ms = state.clock_ms();
+        let row = Activity {
+            protocol: Protocol::Link,
+            fetched: None,
+            file: Some(Box::new(ActivityFile { contents, start: 0, link })),
+            ..downloaded("b", "out/x", file.length, now_ms)
+        };
+        apply(&mut state, [RecordActivity { rows: vec![row], now_ms }.into()]);
+        assert_eq!(shown(&mut state, "b"), expected, "{contact}");
+    }
+}
+
+#[test]
 fn a_delivery_counts_once_it_is_certain() {
     let mut state = crate::transfer_status::sending();
     apply(&mut state, [put("a", ExpectedFiles { kind: ExpectationKind::Deliver, count: 2, ..Default::default() })]);

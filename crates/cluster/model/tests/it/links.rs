@@ -50,7 +50,7 @@ fn new_link(state: &State, account: &str, subject: NewLinkSubject) -> NewLink {
     }
 }
 
-fn link_to_file(state: &State) -> NewLink {
+pub(crate) fn link_to_file(state: &State) -> NewLink {
     let file = state.file(&name("b"), &path("out/x")).unwrap().subject(path("out/x"));
     new_link(state, "b", NewLinkSubject::Files(vec![file]))
 }
