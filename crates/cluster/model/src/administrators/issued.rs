@@ -1,6 +1,7 @@
 //! The credentials that an administrator has issued to others. They end with the right to issue them.
 
-use crate::approvals::{approvers, keeps_password_authors};
+use crate::approvals::{approvers, co_makers, keeps_password_authors};
+use crate::author::Author;
 use crate::{
     AccountName, Administrator, AdministratorRole, Feature, Outcome, Password, PasswordsFromLeaver, Rejection, State,
     grants, members,
@@ -26,11 +27,47 @@ pub(super) fn ending_issued(
     if had_file_right && !has_file_right {
         grants::cancel_links_by(state, name);
     }
+    end_issued_by_leavers(state);
     grants::review_invitations_by(state, Some(name));
     if !was_administrator && may_set_passwords(state, name) {
         report_outside_approver(state, name);
     }
     Ok(outcome)
+}
+
+/// Remembers who else may have made the link or join token that `by` has just issued. `former` is the state before that.
+pub(crate) fn note_issuers(state: &mut State, former: &State, by: Author<'_>) {
+    let others = co_makers(former, &by.0.who, by.1);
+    let row = super::administrator_named(state, &by.0.who).filter(|_| !others.is_empty());
+    let Some(row) = row else { return };
+    let name = row.name.clone();
+    let mut sharing = row.sharing.clone();
+    sharing.co_issuers.retain(|known| others.iter().all(|other| other.name != known.name));
+    sharing.co_issuers.extend(others);
+    state.administrators.set_sharing(&name, sharing);
+
+    // The command may have waited for an approval while one of them left.
+    end_issued_by_leavers(state);
+}
+
+/// Ends the links and join tokens of each administrator in whose name a leaver may have made one.
+fn end_issued_by_leavers(state: &mut State) {
+    if !keeps_password_authors(state) && !grants::refuses_left_credentials(state) {
+        return;
+    }
+    let has_leaver = |row: &&Administrator| row.sharing.co_issuers.iter().any(|other| other.has_left(state, None));
+    let names: Vec<_> = state.administrators.values().filter(has_leaver).map(|row| row.name.clone()).collect();
+    for name in &names {
+        end_links_and_join_tokens(state, name);
+    }
+}
+
+pub(crate) fn end_links_and_join_tokens(state: &mut State, name: &AccountName) {
+    members::expire_join_tokens_by(state, name.as_str());
+    grants::cancel_links_by(state, name);
+    if state.administrators.get(name).is_some_and(|row| !row.sharing.co_issuers.is_empty()) {
+        state.administrators.rows.update(name, |row| row.sharing.co_issuers.clear());
+    }
 }
 
 /// A directory's or provider's changes do not wait for four eyes, so the other approvers get a mail about a new one.

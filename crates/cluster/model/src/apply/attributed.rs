@@ -11,8 +11,9 @@ use crate::outcome::{Outcome, Rejection, check_version};
 use crate::partners::{SshAccessChange, repeats_key};
 use crate::state::State;
 use crate::{
-    CancelUpload, ChangeEvents, ChangeSshAccess, CommitBatch, ImportAccounts, RecordOperation, TooManyEvents,
-    approvals, configuration, legacy, partners, routes, uploads,
+    AddLink, CancelUpload, ChangeEvents, ChangeSshAccess, CommitBatch, CreateJoinToken, ImportAccounts, Invite,
+    RecordOperation, TooManyEvents, administrators, approvals, configuration, grants, legacy, partners, routes,
+    uploads,
 };
 
 /// Rows are never cut, so an action on events with a longer description is refused. The limits of all other subjects keep theirs shorter.
@@ -73,7 +74,7 @@ pub(crate) fn carried_out(
     let apply = |copy: &mut State| carried_out_with(copy, &mut ChangeDescriber::default(), by, command, now_ms);
     let former = state.clone();
     let outcome = configuration::noting_manual_changes(state, &by.0.who, command, apply)?;
-    crate::grants::follow_credential_changes(state, &former, by, std::slice::from_ref(command));
+    grants::follow_credential_changes(state, &former, by, std::slice::from_ref(command));
     Ok(outcome)
 }
 
@@ -120,12 +121,7 @@ pub(crate) fn carried_out_with(
         state.routes.keep_version(changed, &by.0.who, state.header.clock_ms);
     }
     note_lowered_limits(state, by, lowered);
-    if let Command::Partners(crate::PutAccount(put)) = command {
-        partners::note_makers(state, &former, by, &put.name);
-    }
-    if let Command::Partners(ChangeSshAccess { account, change: SshAccessChange::PutKey(key), .. }) = command {
-        state.partners.note_key_maker(&former, account, key, by);
-    }
+    note_makers(state, &former, by, command);
     partners::note_delegate_lock(state, &former, &by.0.who, command);
     let (mut values, changes) = effect_since(state, &former, command, describer);
     match (command, &outcome) {
@@ -147,6 +143,23 @@ pub(crate) fn carried_out_with(
         }
     }
     Ok(outcome)
+}
+
+/// Records the people behind a credential or an address that the command has set.
+fn note_makers(state: &mut State, former: &State, by: Author<'_>, command: &Command) {
+    match command {
+        Command::Partners(crate::PutAccount(put)) => partners::note_makers(state, former, by, &put.name),
+        Command::Partners(ChangeSshAccess { account, change: SshAccessChange::PutKey(key), .. }) => {
+            state.partners.note_key_maker(former, account, key, by);
+        }
+        Command::Grants(Invite { login, .. }) if grants::address_from_leaver(former, login).is_some() => {
+            partners::note_contact_maker(&mut state.partners, grants::CredentialMaker::of_author(former, by), login);
+        }
+        Command::Grants(AddLink(_)) | Command::Members(CreateJoinToken { .. }) => {
+            administrators::note_issuers(state, former, by);
+        }
+        _ => {}
+    }
 }
 
 /// Returns 0 if the row does not exist.

@@ -182,6 +182,7 @@ pub(super) fn approvable_change_with(
         Some(_) => {
             guarded_target(state, by, requested.clone()) != row.target
                 || requested.iter().any(|command| undoes_password_reset(state, command, row.requested_ms))
+                || may_favour_leaver(state, row, &requested)
         }
         None => old_target_now(state, by, &requested) != row.target,
     };
@@ -210,6 +211,16 @@ pub(super) fn approvable_change_with(
 fn undoes_password_reset(state: &State, command: &Command, requested_ms: u64) -> bool {
     let Command::Partners(PutAccount(PutAccount { name, password: Some(_), .. })) = command else { return false };
     state.configuration.password_reset_ms(name).is_some_and(|reset_ms| reset_ms > requested_ms)
+}
+
+/// Whether a leaver may have made the request with a colleague's credential, and chosen its passwords or recipients. A lock-out stays
+/// valid, unless it sets an administrator's password.
+fn may_favour_leaver(state: &State, row: &ApprovalRequest, requested: &[Command]) -> bool {
+    let sets_password =
+        |command: &Command| matches!(command, Command::Administrators(PutAdministrator { password: Some(_), .. }));
+    row.outline.co_makers.iter().any(|maker| maker.has_left(state, None))
+        && (!row.safeguards().is_lock_out || requested.iter().any(sets_password))
+        && crate::grants::refuses_left_credentials(state)
 }
 
 /// The parts in which an approval would now differ from the request.

@@ -65,6 +65,9 @@ pub(crate) struct Sharing {
     /// earlier is only a keyholder.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     makers: BTreeMap<String, BTreeSet<String>>,
+    /// The other people behind the credentials with which this administrator's links and join tokens were made.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) co_issuers: Vec<CredentialMaker>,
 }
 
 /// A password that somebody else has set. It stays after the owner has replaced it, so that nobody can return to it.

@@ -163,9 +163,10 @@ fn follow_new_password(state: &mut State, notice: &mut CredentialNotice) {
         notice.ended.extend(state.grants.get(&id).map(|grant| OwnedCredential::of_grant(OwnedKind::Link, id, grant)));
         super::end(state, id, GrantEnd::Cancelled);
     }
-    if let LoginName::Partner(name) = &notice.owner {
+    match &notice.owner {
         // The login page has shown this secret to everybody with the old password.
-        state.partners.drop_unconfirmed_factor(name);
+        LoginName::Partner(name) => state.partners.drop_unconfirmed_factor(name),
+        LoginName::Administrator(name) => crate::administrators::end_links_and_join_tokens(state, name),
     }
     notice.kept = kept_credentials(state, &notice.owner);
 }

@@ -41,7 +41,8 @@ pub fn check_open(state: &State, account: &AccountName, maker: &LinkMaker, now_m
     let is_active = match maker {
         LinkMaker::Login { name, incarnation } => state.login(name).is_some_and(|login| {
             let is_same = login.account.name == *account && login.row.incarnation() == *incarnation;
-            is_same && login.is_enabled() && is_ahead(login.expires_ms()) && !login.needs_sign_on(now_ms)
+            let is_open = login.is_enabled() && !login.is_closed_after_leaver();
+            is_same && is_open && is_ahead(login.expires_ms()) && !login.needs_sign_on(now_ms)
         }),
         LinkMaker::Administrator { name, created_ms } => state.administrators.get(name).is_some_and(|row| {
             let is_vouched_for = !needs_sign_on(state, &LoginName::Administrator(name.clone()), now_ms);
