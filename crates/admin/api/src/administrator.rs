@@ -120,6 +120,9 @@ pub struct AdministratorCertificateView {
     pub not_after: Timestamp,
     pub created_by: String,
     pub created_at: Timestamp,
+    /// The certificate is refused because former staff may hold it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_refused: bool,
 }
 
 /// Body of `POST administrators/NAME/certificates`.

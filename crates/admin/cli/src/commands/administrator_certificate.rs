@@ -79,7 +79,7 @@ fn table_of(rows: &[AdministratorCertificateView]) -> Table {
         [
             row.fingerprint.clone(),
             row.subject.clone(),
-            row.not_after.to_string(),
+            if row.is_refused { "refused: former staff may hold it".to_owned() } else { row.not_after.to_string() },
             row.created_by.clone(),
             row.description.clone(),
         ]

@@ -57,7 +57,7 @@ pub async fn list(
         return Err(ApiError::not_found(format!("there is no administrator {name}")));
     }
     let rows = state.administrators.certificates().iter().filter(|(_, row)| row.owner == name);
-    let mut items: Vec<_> = rows.map(|(fingerprint, row)| describe(fingerprint, row)).collect();
+    let mut items: Vec<_> = rows.map(|(fingerprint, row)| describe(&state, fingerprint, row)).collect();
     items.sort_by(|left, right| (left.created_at, &left.fingerprint).cmp(&(right.created_at, &right.fingerprint)));
     Ok(web::Json(Page { items, next_cursor: None }))
 }
@@ -88,7 +88,7 @@ pub async fn create(
         created_by: caller.name.clone(),
         created_ms: now_ms,
     };
-    let view = describe(&fingerprint, &row);
+    let view = describe(&admin.view().state, &fingerprint, &row);
     let AdministratorCertificate { subject, description, not_before_ms, not_after_ms, created_by, .. } = row;
     let command = Command::Administrators(AddAdministratorCertificate(AddAdministratorCertificate {
         administrator: name,
@@ -153,7 +153,7 @@ fn read(pem: &str, state: &State, now_ms: u64) -> Result<CertificateInfo, ApiErr
     Ok(info)
 }
 
-fn describe(fingerprint: &Sha256, row: &AdministratorCertificate) -> AdministratorCertificateView {
+fn describe(state: &State, fingerprint: &Sha256, row: &AdministratorCertificate) -> AdministratorCertificateView {
     AdministratorCertificateView {
         fingerprint: fingerprint.to_string(),
         subject: row.subject.clone(),
@@ -162,5 +162,6 @@ fn describe(fingerprint: &Sha256, row: &AdministratorCertificate) -> Administrat
         not_after: from_ms(row.not_after_ms),
         created_by: row.created_by.clone(),
         created_at: from_ms(row.created_ms),
+        is_refused: flotilla_model::grants::is_certificate_of_leaver(state, fingerprint),
     }
 }

@@ -9,7 +9,7 @@ use flotilla_api::{
 };
 use flotilla_config::{DirectoryServer, DirectorySettings, EdgeSettings, Mismatch, check_dn};
 use flotilla_edge::KIND as EDGE;
-use flotilla_model::{Command, Integration, IntegrationName, NodeId, PutIntegration, RemoveIntegration, State};
+use flotilla_model::{Command, Integration, IntegrationName, NodeId, PutIntegration, RemoveIntegration, State, grants};
 use flotilla_oidc::KIND as SIGN_ON;
 use flotilla_pki::{Fingerprint, ReceiverAuthorities};
 use flotilla_routes::Checker;
@@ -283,7 +283,19 @@ pub async fn remove(
     let name = typed_name(&name)?;
     let command = Command::Integrations(RemoveIntegration { name, expected_version });
     settings_check::check_removal(&admin, &command).await?;
-    Ok(done(&admin.change(&caller, command).await?))
+    let former = admin.view().state;
+    let mut response = done(&admin.change(&caller, command).await?);
+
+    // A directory or provider takes its administrators with it.
+    let state = admin.view().state;
+    let is_staff = |state: &State, name: &str| grants::administers(state, name, None);
+    for name in former.administrators.values().map(|row| row.name.as_str()) {
+        if is_staff(&former, name) && !is_staff(&state, name) {
+            response.still_valid.extend(grants::left_by(&state, name));
+            response.remedies.extend(grants::remedies_after(&state, name));
+        }
+    }
+    Ok(response)
 }
 
 /// The endpoint is part of a bucket's address, and the state forbids changing that address while the bucket has the only copy of a file.

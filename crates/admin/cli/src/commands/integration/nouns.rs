@@ -7,7 +7,7 @@ use flotilla_client::{Client, ClientError};
 use flotilla_model::Integration;
 
 use crate::cli::ConnectionArguments;
-use crate::commands::{call, edge};
+use crate::commands::{added, call, edge};
 use crate::connection::connect;
 use crate::output::{Format, answer, table};
 
@@ -182,7 +182,9 @@ impl IntegrationNoun {
             // The version ensures that the name still belongs to the integration whose kind was checked.
             client.delete_integration_version(name, self.find(&client, name).await?.version).await
         };
-        answer(format, &call(done)?, |_| format!("{} {name} removed", self.thing()))
+        let done = call(done)?;
+        added::remark_on_kept(&done);
+        answer(format, &done, |_| format!("{} {name} removed", self.thing()))
     }
 }
 

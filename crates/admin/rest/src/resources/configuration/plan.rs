@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use flotilla_api::{ConfigurationReport, ConfigurationRequest, KeyChange};
-use flotilla_model::{ChangeDescriber, Command, Integration, State, configuration};
+use flotilla_model::{ChangeDescriber, Command, Integration, PutAccount, State, configuration};
 
 use super::errors::{ERRORS_MAX, FileError, refusal};
 use super::item::{Fields, Item, Section};
@@ -12,6 +12,7 @@ use super::reader::{self, Contents, Entry};
 use super::{given, manual, stored};
 use crate::Admin;
 use crate::error::ApiError;
+use crate::resources::login_state;
 
 pub(super) struct Planner<'a> {
     pub(super) admin: &'a Admin,
@@ -69,6 +70,7 @@ pub(super) fn plan(
     let Planner { state: after, mut commands, mut report, .. } = planner;
     configuration::order_for_draft(state, &mut commands);
     report.warnings.extend(configuration::upload_waits(state, &commands));
+    report.warnings.extend(closed_logins(state, &after, &commands));
     let changed = commands.iter().flat_map(Command::configuration_items);
     report.manual_changes = manual::overwritten(state, &after, changed, &request.allow_undo);
     report.warnings.extend(given::mismatches(&entries, &request.values));
@@ -103,6 +105,18 @@ pub(super) fn new_secret(key: &str, replaces: bool) -> KeyChange {
 }
 
 /// The methods that return an `Option` have recorded an error if they return `None`.
+/// Names the logins that the commands close, for example by moving an account away from the delegate who has set its password.
+fn closed_logins(before: &State, after: &State, commands: &[Command]) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for command in commands {
+        if let Command::Partners(PutAccount(put)) = command {
+            let earlier = login_state::refusals(before, &put.name);
+            warnings.extend(login_state::refusals(after, &put.name).into_iter().filter(|one| !earlier.contains(one)));
+        }
+    }
+    warnings
+}
+
 impl<'a> Planner<'a> {
     pub(super) fn new(
         admin: &'a Admin,
