@@ -32,7 +32,7 @@ pub(crate) fn has_payable_twin(state: &State, file: TransferId, is_given_up: imp
     let mut twins = gate.families_of(file).flat_map(|family| [family].into_iter().chain(gate.members(family)));
     matches!(row.bar, Some(Bar::Replaced { .. }))
         || row.continues.is_some()
-        || (row.late_twin.is_some() && row.families.is_empty())
+        || gate.unmatched_late_twin(file).is_some()
         || twins.any(|twin| {
             twin != file && (!(gate.is_refused(twin) || is_given_up(twin)) || may_have_arrived(state, twin))
         })

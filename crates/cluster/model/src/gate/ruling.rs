@@ -206,9 +206,8 @@ impl Judge<'_> {
         if standing.may_repeat_old_fetch && !standing.is_processed {
             self.add_objection(position, file, Objection::OldFetch);
         }
-        // A guard that remembers files has compared the two itself.
-        let is_compared = standing.is_guarded && standing.kept_until_ms > standing.since_ms;
-        if let Some(twin) = standing.late_twin.filter(|twin| !is_compared && !self.passage.is_settled(twin.0, standing))
+        if let Some(twin) = state.gate.unmatched_late_twin(file)
+            && !self.passage.is_settled(twin.0, standing)
         {
             self.add_objection(position, file, Objection::LateTwin { file: twin });
         }

@@ -242,6 +242,14 @@ impl Gate {
         self.standings.get(&file).into_iter().flat_map(|row| &row.families).copied().chain([file])
     }
 
+    /// The restored late file that this file repeats, unless a guard has made the two twins. A guard may compare other things than the
+    /// bytes, or may not remember the late file.
+    pub(super) fn unmatched_late_twin(&self, file: TransferId) -> Option<TransferId> {
+        let late = self.standings.get(&file)?.late_twin?;
+        let are_twins = self.families_of(file).any(|own| self.families_of(late).any(|other| other == own));
+        (!are_twins).then_some(late)
+    }
+
     /// The twins and continuations of a file that may have been delivered.
     pub(crate) fn twins_of(&self, file: TransferId) -> BTreeSet<TransferId> {
         let with_members = |family| self.standings.with((family, true)).map(|(id, _)| *id).chain([family]);

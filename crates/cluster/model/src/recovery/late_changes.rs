@@ -51,6 +51,8 @@ pub(super) fn stage_late_contents(state: &mut State, command: &StageLateContents
     if known.is_none() {
         state.contents.insert(contents, BlobRecord::new(length, sha256, Vec::new(), 1));
         state.recovery.late.staged.insert(contents, state.header.clock_ms);
+    } else {
+        super::repeated_uploads::remember_unavailable_upload(state, contents);
     }
     match encrypted {
         Some((to, ciphertext)) => {

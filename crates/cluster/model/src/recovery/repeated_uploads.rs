@@ -2,13 +2,14 @@
 //!
 //! Each restored upload stands for one released repetition, so a partner who always sends the same bytes is not held again and again.
 
-use super::late_files::{LateChange, LateEffect, LateKey, LateRecord, LateRemark};
+use super::late_files::{LateChange, LateEffect, LateKey, LateRecord};
 use crate::files::{Arrival, WayIn};
 use crate::formats::Feature;
-use crate::ids::TransferId;
+use crate::ids::{BlobId, TransferId};
 use crate::names::FilePath;
 use crate::state::State;
 use crate::table::{Table, row_digest};
+use crate::transfers::Transfer;
 
 /// Long enough for a partner who was away, and shorter than the interval of a monthly standing order.
 const REMEMBERED_MS: u64 = 21 * 86_400_000;
@@ -28,18 +29,28 @@ fn remember(state: &mut State, key: LateKey) {
 
 /// Call this before the change's effects. `last_shared` is the newest transfer that both sites had.
 pub(super) fn remember_uploads(state: &mut State, change: &LateChange, last_shared: TransferId) {
-    let is_repeated = change.remarks.iter().any(|remark| matches!(remark, LateRemark::SentAgain(_)));
-    if is_repeated || !state.formats().has(Feature::SafeRecovery) {
-        return;
-    }
     for effect in &change.effects {
         let LateEffect::Log(transfer) = effect else { continue };
         let row = &transfer.row;
         let is_late = row.id > last_shared || state.transfer(row.id).is_some_and(|own| is_temporary(state, &own.path));
-        if is_late && row.length > 0 && row.brought_contents() && !is_temporary(state, &row.path) {
-            remember(state, LateKey::Repeatable(row_digest(&row.account, &row.sha256), row.id));
+        if let Some(key) = repeatable_key(state, row).filter(|_| is_late) {
+            remember(state, key);
         }
     }
+}
+
+/// Call this when unavailable contents come back. Their sender may have been asked to repeat the upload.
+pub(super) fn remember_unavailable_upload(state: &mut State, contents: BlobId) {
+    let row = state.transfers.by_blob().get(&contents).and_then(|id| state.transfer(*id));
+    if let Some(key) = row.and_then(|row| repeatable_key(state, row)) {
+        remember(state, key);
+    }
+}
+
+fn repeatable_key(state: &State, row: &Transfer) -> Option<LateKey> {
+    let is_whole_upload = row.length > 0 && row.brought_contents() && !is_temporary(state, &row.path);
+    (is_whole_upload && state.formats().has(Feature::SafeRecovery))
+        .then(|| LateKey::Repeatable(row_digest(&row.account, &row.sha256), row.id))
 }
 
 /// Makes the gate hold an upload that has the account and the bytes of a restored one.

@@ -87,7 +87,7 @@ fn next_event(state: &mut State) -> EventId {
 }
 
 /// Returns the reason of the hold, or an empty text.
-fn decide(state: &mut State, event: EventId, check: GuardCheck) -> String {
+pub(crate) fn decide(state: &mut State, event: EventId, check: GuardCheck) -> String {
     change(state, event, RunChange::Guard(Box::new(check)));
     state.runs.hold(event).map(|hold| hold.reason.clone()).unwrap_or_default()
 }

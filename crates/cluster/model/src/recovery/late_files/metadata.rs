@@ -10,7 +10,7 @@ use super::plan::{LateItem, Planner};
 use super::tables::{LateKey, LateRemark};
 use crate::expectations::{ExpectationKind, expectations_for};
 use crate::files::{self, FileRecord, Walk};
-use crate::ids::BlobId;
+use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
 use crate::properties::Properties;
@@ -86,6 +86,16 @@ fn folder_properties<'a>(state: &'a State, owner: &AccountName, path: &str) -> O
     Some(&state.files.top(owner)?.entry(path)?.folder()?.record().properties)
 }
 
+/// The files that the account has downloaded completely from this time on, with their paths.
+fn downloads_since<'a>(
+    state: &'a State,
+    account: &AccountName,
+    since_ms: u64,
+) -> BTreeMap<(TransferId, BlobId), &'a str> {
+    let rows = state.tracking.actions_of(account, u64::MAX).map(|(_, row)| row).filter(|row| row.at_ms >= since_ms);
+    rows.filter_map(|row| Some(((row.downloaded_file()?.transfer, row.fetched?), row.path.as_str()))).collect()
+}
+
 impl OldSiteState {
     /// The late downloads that an expectation of the new site asks for. A restore counts them for no deadline.
     pub fn uncounted_downloads(&self, new: &State) -> Vec<&crate::Activity> {
@@ -112,6 +122,7 @@ impl Planner<'_> {
         let only_old = self.names.by_transfer.values().flat_map(|names| &names.only_old);
         let renamed: BTreeMap<_, _> = only_old.map(|one| ((one.owner, one.file.blob), one)).collect();
         let mut items = Vec::new();
+        let mut reported = BTreeSet::new();
         for (owner, path, new) in sites.new.files.iter().filter(|(_, _, file)| !sites.old.is_late(file.transfer)) {
             let unmoved = own_file(&sites.old.state, owner, &path).filter(|old| old.blob == new.blob);
             let (old_path, old) = match (unmoved, renamed.get(&(owner, new.blob))) {
@@ -138,21 +149,49 @@ impl Planner<'_> {
             }
             late.properties = late_properties(base.map(|base| &base.properties), &old.properties, &new.properties);
             let remark = self.is_downloaded_twice(owner, old, new).then_some(LateRemark::DownloadedAtBothSites);
+            reported.extend(remark.map(|_| (owner, new.blob)));
             items.extend(self.metadata_item(row_digest(&(owner, old_path), old), &late, remark));
+        }
+        items.extend(self.logged_double_downloads(&reported));
+        items
+    }
+
+    /// The double downloads that only the activity logs show, because the receiver has deleted the file at one site or at both.
+    fn logged_double_downloads(&self, reported: &BTreeSet<(&AccountName, BlobId)>) -> Vec<LateItem> {
+        let sites = self.sites;
+        let mut items = Vec::new();
+        for (account, _) in sites.new.partners.accounts().iter() {
+            let at_old = downloads_since(&sites.old.state, account, sites.old.promotion.left_ms + 1);
+            if at_old.is_empty() {
+                continue;
+            }
+            for ((transfer, blob), path) in downloads_since(sites.new, account, sites.promoted_ms()) {
+                let is_twice = at_old.contains_key(&(transfer, blob)) && !sites.old.is_late(transfer);
+                if is_twice && !reported.contains(&(account, blob)) && self.is_delivery_to(account, transfer) {
+                    let late = LateMetadata::unchanged(account, &FilePath::unchecked(path.to_owned()), Some(blob));
+                    let remark = Some(LateRemark::DownloadedAtBothSites);
+                    items.extend(self.metadata_item(row_digest(account, &blob), &late, remark));
+                }
+            }
         }
         items
     }
 
-    /// Whether a receiver has collected an earlier file at both sites. A partner's own upload is no delivery.
+    /// A partner's own upload is no delivery.
+    fn is_delivery_to(&self, account: &AccountName, transfer: TransferId) -> bool {
+        let row = self.sites.new.transfer(transfer);
+        row.is_none_or(|row| row.account != *account || row.is_for_partner() || row.source().is_some())
+    }
+
+    /// Whether a receiver has collected an earlier file at both sites.
     fn is_downloaded_twice(&self, owner: &AccountName, old: &FileRecord, new: &FileRecord) -> bool {
         let sites = self.sites;
         let left_ms = sites.old.promotion.left_ms;
-        let row = sites.new.transfer(new.transfer);
         new.arrived_ms <= left_ms
             && old.fetched_ms > Some(left_ms)
             && new.fetched_ms >= Some(sites.promoted_ms())
             && old.fetched_ms != new.fetched_ms
-            && row.is_none_or(|row| row.account != *owner || row.is_for_partner() || row.source().is_some())
+            && self.is_delivery_to(owner, new.transfer)
     }
 
     pub(super) fn folder_metadata(&self) -> Vec<LateItem> {

@@ -90,25 +90,35 @@ fn only_a_complete_restore_lets_an_untouched_file_pass_the_gate() {
     }
 }
 
+fn send_to_bank() -> Step {
+    Step::Action { kind: ActionKind::Send, settings: r#"{"type":"send","site":"bank"}"#.to_owned() }
+}
+
+fn sending_to_bank() -> State {
+    cluster(vec![send_to_bank()])
+}
+
+/// Whether the gate holds the last step of the newest run.
+fn holds_newest_run(state: &State) -> bool {
+    let event = state.queue.events().values().max_by_key(|event| event.id).unwrap();
+    gate::is_closed(state, event, event.route.steps.len() as u32 - 1, 0)
+}
+
 #[test]
 fn an_unguarded_upload_that_is_repeated_after_the_restore_is_held_each_time() {
-    let send = Step::Action { kind: ActionKind::Send, settings: r#"{"type":"send","site":"bank"}"#.to_owned() };
-    let mut sites = Sites::parting_at(cluster(vec![send]), &[]);
+    let mut sites = Sites::parting_at(sending_to_bank(), &[]);
     upload(&mut sites.old, "a", "wages", 2, 2);
     sites.restore();
 
     for (blob, file, bytes, is_held) in [(3, "other", 3, false), (4, "again", 2, true), (5, "next", 2, true)] {
         upload(&mut sites.new, "a", file, blob, bytes);
-        let state = reloaded(&sites.new);
-        let event = state.queue.events().values().max_by_key(|event| event.id).unwrap();
-        assert_eq!(gate::is_closed(&state, event, 0, 0), is_held, "{file}");
+        assert_eq!(holds_newest_run(&reloaded(&sites.new)), is_held, "{file}");
     }
 }
 
 #[test]
 fn a_rejected_repetition_of_a_late_upload_is_held_again() {
-    let send = Step::Action { kind: ActionKind::Send, settings: r#"{"type":"send","site":"bank"}"#.to_owned() };
-    let mut sites = Sites::parting_at(cluster(vec![send]), &[]);
+    let mut sites = Sites::parting_at(sending_to_bank(), &[]);
     upload(&mut sites.old, "a", "wages", 2, 2);
     let late = claimed(&mut sites.old, 1, 1)[0];
     sends(&mut sites.old, late, &[(0, InDoubt)]);
@@ -125,5 +135,48 @@ fn a_rejected_repetition_of_a_late_upload_is_held_again() {
         let attempt = state.runs.hold(event).unwrap().attempt;
         ended(state, event, WorkEnd::Returned);
         apply(state, [crate::holds::reject(event, attempt)]);
+    }
+}
+
+#[test]
+fn a_late_upload_that_was_repeated_before_the_restore_is_held_after_it() {
+    let mut sites = Sites::parting_at(sending_to_bank(), &[]);
+    upload(&mut sites.old, "a", "wages", 2, 2);
+    upload(&mut sites.new, "a", "wages", 3, 2);
+    assert!(matches!(sites.restore().remarks[..], [(_, LateRemark::SentAgain(_)), ..]));
+
+    upload(&mut sites.new, "a", "wages", 4, 2);
+    assert!(holds_newest_run(&sites.new));
+}
+
+#[test]
+fn the_repetition_of_an_upload_whose_contents_have_come_back_is_held() {
+    let mut state = sending_to_bank();
+    upload(&mut state, "a", "wages", 2, 2);
+    let mut sites = Sites::parting_at(state, &[2]);
+    let file = sites.new.file(&name("a"), &path("wages")).unwrap().clone();
+    apply(&mut sites.new, [stage_command(BlobId(2), file.length, file.sha256, vec![RESERVE])]);
+
+    for (blob, bytes, is_held) in [(3, 3, false), (4, 2, true)] {
+        upload(&mut sites.new, "a", &format!("file{blob}"), blob, bytes);
+        assert_eq!(holds_newest_run(&sites.new), is_held);
+    }
+}
+
+#[test]
+fn a_guard_that_does_not_remember_the_late_upload_leaves_its_repetition_held() {
+    let mut sites = Sites::parting_at(sending_to_bank(), &[]);
+    upload(&mut sites.old, "a", "wages", 2, 2);
+    let late = claimed(&mut sites.old, 1, 1)[0];
+    ended(&mut sites.old, late, WorkEnd::Done);
+    sites.restore();
+
+    let state = &mut sites.new;
+    apply(state, [route("a", "file.received", vec![action(ActionKind::Guard), send_to_bank()])]);
+    for (blob, bytes, is_held) in [(3, 3, false), (4, 2, true)] {
+        upload(state, "a", &format!("file{blob}"), blob, bytes);
+        let event = claimed(state, RESERVE.0, 1)[0];
+        assert_eq!(crate::guards::decide(state, event, crate::guards::with_id(&format!("M{blob}"))), "");
+        assert_eq!(holds_newest_run(state), is_held);
     }
 }

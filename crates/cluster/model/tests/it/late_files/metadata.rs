@@ -4,6 +4,8 @@ use super::*;
 
 fn download(state: &mut State, file: &str, blob: u128) {
     let now_ms = state.clock_ms();
+    let stored = state.file(&name("b"), &path(file));
+    let contents = stored.map(|one| DownloadedFile { transfer: one.transfer, length: one.length, sha256: one.sha256 });
     let row = Activity {
         account: name("b"),
         kind: ActivityKind::Download,
@@ -17,7 +19,7 @@ fn download(state: &mut State, file: &str, blob: u128) {
         at_ms: now_ms,
         login: None,
         client: None,
-        file: None,
+        file: contents.map(|contents| Box::new(ActivityFile { contents, start: 0, link: None })),
     };
     apply(state, [Command::Tracking(RecordActivity { rows: vec![row], now_ms })]);
 }
@@ -76,4 +78,27 @@ fn only_late_downloads_that_are_expected_are_named() {
     let old = sites.old_site();
     let paths: Vec<_> = old.uncounted_downloads(&sites.new).into_iter().map(|row| row.path.as_str()).collect();
     assert_eq!(paths, ["in/late"]);
+}
+
+#[test]
+fn a_file_that_was_collected_at_both_sites_is_named_once_even_if_it_was_deleted() {
+    for deletions in [[false, false], [true, false], [false, true], [true, true]] {
+        let mut state = cluster(vec![action(ActionKind::Publish)]);
+        let event = arrives(&mut state, "statement", 1);
+        let incarnation = state.partners.accounts().get(&name("b")).unwrap().incarnation();
+        let file =
+            PublishedFile { position: 0, account: name("b"), incarnation, path: path("statement"), replaces: false };
+        change(&mut state, event, RunChange::Publish { files: vec![file], starts_route: false });
+        ended(&mut state, event, WorkEnd::Done);
+        let mut sites = Sites::parting_at(state, &[]);
+        for (site, deletes) in [&mut sites.old, &mut sites.new].into_iter().zip(deletions) {
+            download(site, "statement", 1);
+            if deletes {
+                delete(site, "b", "statement");
+            }
+        }
+        let remarks = sites.restore().remarks;
+        let named = remarks.iter().filter(|(_, remark)| *remark == LateRemark::DownloadedAtBothSites);
+        assert_eq!(named.count(), 1, "{deletions:?}: {remarks:?}");
+    }
 }
