@@ -230,9 +230,20 @@ async fn a_restored_node_starts_only_after_its_original_has_stopped() -> Result<
         "{refused:?}"
     );
 
+    // The original refuses the inquiry, as it does after a change of its secret.
+    let note = copy.cluster.nodes[0].dir.join("original.json");
+    let mut members: serde_json::Value = serde_json::from_slice(&std::fs::read(&note)?)?;
+    members["cluster_id"] = "0".repeat(32).into();
+    std::fs::write(&note, members.to_string())?;
+    let refused = flotilla(&["run", "--config", &config])?;
+    ensure!(
+        refused.status.code() == Some(2) && String::from_utf8_lossy(&refused.stderr).contains("a node answers at"),
+        "{refused:?}"
+    );
+
     original.cluster.nodes[0].kill()?;
     copy.cluster.start_node(0)?;
     copy.cluster.wait_ready(0).await?;
-    ensure!(!copy.cluster.nodes[0].dir.join("original.json").exists());
+    ensure!(!note.exists());
     Ok(())
 }

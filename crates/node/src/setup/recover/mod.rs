@@ -97,6 +97,11 @@ pub enum RecoverError {
          keep using it, stop all its nodes, or add --stopped for an isolated copy"
     )]
     StillWorking { address: String },
+    #[error(
+        "a node answers at {address}, where the original cluster ran, and may be the original with a new secret or an earlier recovery: \
+         keep using it, stop it, or add --stopped for an isolated copy"
+    )]
+    UnknownNode { address: String },
     #[error("the recovery ended unexpectedly: {reason}")]
     Failed { reason: String },
 }

@@ -3,7 +3,7 @@
 use flotilla_model::State;
 
 use super::{RecoverError, Recovery};
-use crate::setup::restore::OriginalCluster;
+use crate::setup::restore::{OriginalCluster, WorkingOriginal};
 
 impl Recovery {
     /// The survivor is asked too, because its folder may be a copy.
@@ -11,7 +11,10 @@ impl Recovery {
         if self.options.new_node.is_stopped {
             return Ok(());
         }
-        let working = OriginalCluster::of(state).working_address(&self.survivor.dir, &self.secrets).await;
-        working.map_or(Ok(()), |address| Err(RecoverError::StillWorking { address }))
+        match OriginalCluster::of(state).find_working(&self.survivor.dir, &self.secrets).await {
+            None => Ok(()),
+            Some(WorkingOriginal::Recognised { address }) => Err(RecoverError::StillWorking { address }),
+            Some(WorkingOriginal::Unrecognised { address }) => Err(RecoverError::UnknownNode { address }),
+        }
     }
 }

@@ -28,12 +28,17 @@ pub(crate) struct OriginalCluster {
 
 /// The service manager must not repeat this start, because one attempt would meet the original during an election or a restart.
 #[derive(Debug, thiserror::Error)]
-#[error(
-    "the original cluster, or its promoted reserve, still works at {address}, and this restored node would deliver files twice: \
-     stop all its nodes and start this one again, or restore into an empty folder with --stopped for an isolated copy"
-)]
-pub(crate) struct WorkingOriginal {
-    address: String,
+pub(crate) enum WorkingOriginal {
+    #[error(
+        "the original cluster, or its promoted reserve, still works at {address}, and this restored node would deliver files twice: \
+         stop all its nodes and start this one again, or restore into an empty folder with --stopped for an isolated copy"
+    )]
+    Recognised { address: String },
+    #[error(
+        "a node answers at {address}, where the original cluster ran, and may be the original with a new secret or an earlier restore: \
+         stop its cluster and start this node again, or delete original.json in the data folder if that cluster is unrelated"
+    )]
+    Unrecognised { address: String },
 }
 
 fn note_file(dir: &DataDir) -> PathBuf {
@@ -46,8 +51,9 @@ impl OriginalCluster {
         Self { cluster_id: format!("{:032x}", state.cluster().id), members }
     }
 
-    /// The address of a member that has a primary, or that knows of a promoted reserve. `dir` may have saved addresses.
-    pub(in crate::setup) async fn working_address(&self, dir: &DataDir, secrets: &SecretSet) -> Option<String> {
+    /// Finds a member that has a primary or knows of a promoted reserve, or else an unknown node at a member's address. `dir` may have
+    /// saved addresses.
+    pub(in crate::setup) async fn find_working(&self, dir: &DataDir, secrets: &SecretSet) -> Option<WorkingOriginal> {
         let dialler = addresses::dialler(dir);
         let proofs = Proofs::new(secrets, &self.cluster_id);
         let inquiries: Vec<_> =
@@ -55,17 +61,22 @@ impl OriginalCluster {
         let asking: Vec<_> =
             inquiries.iter().map(|(address, inquiry)| ask(&dialler, address, inquiry, ANSWER_TIMEOUT)).collect();
         let answers = join_all(asking).await;
+        let mut unrecognised = None;
         for ((address, _), answer) in inquiries.iter().zip(answers) {
             let is_working = match answer {
                 Ok(PlainAnswer::Member { has_primary, .. }) => has_primary,
                 Ok(PlainAnswer::Replaced { sealed }) => proofs.open_notice(&sealed).is_some(),
+                Ok(PlainAnswer::Refused) => {
+                    unrecognised = Some(WorkingOriginal::Unrecognised { address: address.clone() });
+                    false
+                }
                 _ => false,
             };
             if is_working {
-                return Some(address.clone());
+                return Some(WorkingOriginal::Recognised { address: address.clone() });
             }
         }
-        None
+        unrecognised
     }
 
     pub(super) fn leave_note(&self, dir: &DataDir) -> Result<(), DataDirError> {
@@ -76,8 +87,8 @@ impl OriginalCluster {
     pub(crate) async fn check_stopped(dir: &DataDir, pki: &Store) -> anyhow::Result<()> {
         let Some(original) = dir.read_versioned::<Self>(&note_file(dir), FORMAT_VERSION)? else { return Ok(()) };
         let secrets = pki.load_secrets()?;
-        if let Some(address) = original.working_address(dir, &secrets).await {
-            return Err(WorkingOriginal { address }.into());
+        if let Some(working) = original.find_working(dir, &secrets).await {
+            return Err(working.into());
         }
         Ok(dir.remove(&note_file(dir))?)
     }
