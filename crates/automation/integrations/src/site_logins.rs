@@ -88,7 +88,16 @@ impl Services {
     ) -> Result<Login<'_>, ConnectError> {
         let mut login = Login::new(self, name, site.version);
         let began_ms = now_ms();
-        while let Some(row) = login.row() {
+        loop {
+            // The caller has the former settings, whose secret may be the one that was just corrected.
+            let Some(row) = login.row() else {
+                return Err(match caller {
+                    LoginPurpose::Operator => {
+                        ConnectError::HeldBack("not tried, because the site has just changed: test it again".to_owned())
+                    }
+                    _ => ConnectError::Busy(login.name.to_string()),
+                });
+            };
             let is_held = match caller {
                 LoginPurpose::Step | LoginPurpose::StepWithNewLogin | LoginPurpose::Probe => is_held_back(&row),
                 LoginPurpose::Operator => row.rejected_logins > 0 && row.rejected_ms + SAME_TEST_MS >= asked_ms,

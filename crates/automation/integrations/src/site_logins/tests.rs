@@ -60,6 +60,24 @@ async fn a_password_that_expires_after_a_success_is_sent_once() {
     assert!(matches!(waiting, Err(ConnectError::HeldBack(_))));
 }
 
+#[tokio::test]
+async fn waiting_logins_do_not_send_a_password_that_was_corrected() {
+    let (log, name) = log_with_site();
+    let services = services(Arc::clone(&log));
+    let site = log.state().integrations.get(&name).cloned().unwrap();
+    let begin = || services.begin_login(name.clone(), &site, LoginPurpose::Step, LoginTurns::UntilSuccess, now_ms());
+    let first = begin().await.unwrap();
+    assert!(first.has_turn);
+
+    let correct = async {
+        let integration = Integration { secret: Some(Sealed(vec![2])), ..site.clone() };
+        let put = PutIntegration { name: name.clone(), integration, expected_version: None, now_ms: now_ms() };
+        log.apply(Command::Integrations(put));
+    };
+    let (waiting, ()) = tokio::join!(biased; begin(), correct);
+    assert!(matches!(waiting, Err(ConnectError::Busy(_))));
+}
+
 #[test]
 fn a_login_that_hangs_delays_the_others_only_briefly() {
     let row = SiteState { answered_ms: 100_000, turn_until_ms: 124_000, ..SiteState::default() };

@@ -51,7 +51,8 @@ impl UploadTurns {
         if answers.rejections == rejections {
             return Ok(());
         }
-        Err(SiteError::LoginRejected(format!("not sent, because {}", answers.reason)))
+        // The retry finds the site held back, and waits for the corrected secret.
+        Err(SiteError::Failed(format!("not sent, because {}", answers.reason)))
     }
 
     fn note(&self, error: Option<&SiteError>) {
@@ -91,6 +92,7 @@ mod tests {
             let results = join_all(uploads).await;
             assert!(results.iter().all(|result| result.is_ok() == is_accepted));
             assert_eq!(sent.get(), expected);
+            assert!(results[1..].iter().all(|result| result.as_ref().err().is_none_or(SiteError::is_retryable)));
         }
     }
 }
