@@ -51,7 +51,7 @@ async fn a_link_that_is_listed_as_a_folder_repeats_no_file() -> Result<()> {
     scene.run_with_secret(&command, Pyftpdlib::PASSWORD).await?;
     // Equal files in real folders are healthy, and so is a link to other contents.
     let tree = "mkdir -p out/real out/twin far; echo 1 > out/real/a; echo 1 > out/twin/a; echo 2 > far/a; \
-                touch -r far/a out/*/a; ln -s real out/alias; ln -s ../far out/other";
+                touch -r far/a out/*/a out/real/empty; ln -s real out/alias; ln -s ../far out/other";
     shell(&server.root, tree).await?;
 
     let step = "fetch site=bank folder=out recursive stable_for=0s";
@@ -59,7 +59,7 @@ async fn a_link_that_is_listed_as_a_folder_repeats_no_file() -> Result<()> {
     for _ in 0..2 {
         scene.run("schedule run alice job").await?;
         scene.drained(0).await?;
-        assert_eq!(scene.paths("alice").await?, ["other/a", "real/a", "twin/a"]);
+        assert_eq!(scene.paths("alice").await?, ["other/a", "real/a", "real/empty", "twin/a"]);
     }
     let dead = scene.run("queue list --state dead").await?.to_string();
     assert!(dead.contains("add the link's name to `exclude`"), "{dead}");

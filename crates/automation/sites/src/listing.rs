@@ -146,7 +146,7 @@ impl Listing {
 
     fn find_possible_links(&mut self) {
         let mut first_paths = BTreeMap::new();
-        for file in self.files.iter().filter(|file| file.length > 0) {
+        for file in &self.files {
             let first = *first_paths.entry((split(&file.path).1, file.length, file.modified_ms)).or_insert(&file.path);
             if *first != file.path {
                 self.possibly_linked.extend([first.clone(), file.path.clone()]);

@@ -124,7 +124,8 @@ impl Choice<'_> {
             } else if marker.is_some() && present.is_none() && !is_stored {
                 tally.note(&file.path, "its marker is not there yet");
             } else if disposes || !is_stored {
-                if !is_stored && listing.possibly_linked.contains(&file.path) {
+                // Empty files of one name are common in separate folders.
+                if !is_stored && file.length > 0 && listing.possibly_linked.contains(&file.path) {
                     tally.doubt(&file.path, POSSIBLY_LINKED);
                 }
                 let is_repeated = listing.repeated.contains(&file.path);
