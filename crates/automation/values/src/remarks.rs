@@ -54,7 +54,7 @@ impl RowRemarks {
                 RowRemark::PossibleBalance => "counted, but unlike the other entries",
                 RowRemark::PossiblyJoined => "read as one record, but may hold several",
                 RowRemark::PossibleTitle => "counted from here, with any titles",
-                RowRemark::OtherCurrency => "another currency, added without conversion",
+                RowRemark::OtherCurrency => "mentions another currency, and the sum converts no amounts",
             };
             let rows = if first == last { first.to_string() } else { format!("some rows from {first} to {last}") };
             parts.push(format!("{rows}: {decision}"));
