@@ -277,3 +277,14 @@ fn files_are_held_while_a_twin_may_have_expired_too_early() {
         assert_eq!(judged(&mut state, "a", "next", 8, by_contents()), "");
     }
 }
+
+#[test]
+fn files_are_held_while_the_clocks_contradict_a_confirmed_jump() {
+    let mut state = guarded();
+    assert_eq!(judged(&mut state, "a", "pay", 7, by_contents()), "");
+    apply(&mut state, [DOUBT, confirmation(), Command::Tick { now_ms: WRONG_MS + 1000 }]);
+    assert_eq!(judged(&mut state.clone(), "a", "again", 7, by_contents()), "", "the guard has forgotten the file");
+
+    apply(&mut state, [Command::SetClockDoubt { doubt: Some(ClockDoubt::Ahead), now_ms: WRONG_MS + 1000 }]);
+    assert!(judged(&mut state, "a", "again", 7, by_contents()).contains("clock confirm"));
+}
