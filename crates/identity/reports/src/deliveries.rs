@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use icu_normalizer::ComposingNormalizerBorrowed;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -95,12 +96,15 @@ impl DeliveredFile {
         }
     }
 
-    /// Receivers move files to folders of their own, and mainframes write names in capitals.
+    /// Receivers move files to folders of their own, mainframes write names in capitals, and macOS decomposes accents.
     pub fn normal_form(key: &str, text: &str) -> String {
         let text = text.trim();
         match key {
             // FTP quotes the full name of a data set, and a catalog does not.
-            Self::NAME => text.rsplit(['/', '\\']).next().unwrap_or(text).trim_matches('\'').to_lowercase(),
+            Self::NAME => {
+                let name = text.rsplit(['/', '\\']).next().unwrap_or(text).trim_matches('\'');
+                ComposingNormalizerBorrowed::new_nfc().normalize(name).to_lowercase()
+            }
             // `sha256sum` writes the file's name after the checksum.
             Self::CHECKSUM => {
                 let word = text.split_whitespace().next().unwrap_or(text).to_lowercase();
@@ -118,5 +122,17 @@ impl DeliveredFile {
         let digits = entry.trim_start_matches('0');
         let kept = &digits[..digits.len().min(SPREADSHEET_DIGITS)];
         Some(format!("{kept:0<width$}", width = digits.len().max(1))).filter(|saved| saved != entry)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_matches_in_every_case_and_spelling_of_its_accents() {
+        for listed in ["in/L\u{f6}hne.xml", "LO\u{308}HNE.XML"] {
+            assert_eq!(DeliveredFile::normal_form(DeliveredFile::NAME, listed), "l\u{f6}hne.xml");
+        }
     }
 }

@@ -59,7 +59,7 @@ impl<'a> Questions<'a> {
             stores_files: site.is_some_and(|row| !row.urls.iter().any(|url| url.starts_with("api://"))),
             shows_uploads: ["skip_temporary_name", "data_sets"]
                 .iter()
-                .any(|name| settings[*name].as_bool() == Some(true)),
+                .any(|name| settings["site"][*name].as_bool() == Some(true)),
             by_event: BTreeMap::new(),
         }
     }

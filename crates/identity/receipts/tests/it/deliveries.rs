@@ -85,7 +85,8 @@ fn an_unanswered_file_stays_listed_and_may_be_partial_if_the_site_has_seen_its_u
     for (settings, outcome, may_be_partial) in [
         ("{}", DeliveryState::InDoubt, false),
         ("{}", DeliveryState::AwaitsOperator, true),
-        (r#"{"skip_temporary_name":true}"#, DeliveryState::InDoubt, true),
+        (r#"{"site":{"skip_temporary_name":true}}"#, DeliveryState::InDoubt, true),
+        (r#"{"site":{"data_sets":true}}"#, DeliveryState::InDoubt, true),
     ] {
         let mut scene = with_site(settings);
         send(&mut scene, 0, outcome);
