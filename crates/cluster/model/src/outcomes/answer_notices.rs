@@ -103,6 +103,10 @@ pub(super) fn note_disproved_answer(state: &State, row: &mut OutcomeWatch, corre
     let Some(server) = grants::mail_server(state) else { return };
     for address in grants::operator_addresses(state) {
         let to = NotifiedPerson { server: server.to_owned(), address: address.to_owned(), is_partner: false };
+        // This mail replaces the closing one.
+        if row.notified.remove(&to) {
+            row.answers.corrections.told.insert(to.clone());
+        }
         row.answers.notices.add(AnswerNotice { to, outcome: correction, mail: EventId(0), end });
     }
 }

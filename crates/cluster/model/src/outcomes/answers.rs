@@ -93,7 +93,12 @@ fn new_watch(state: &State, id: TransferId, run: Option<EventId>) -> Option<Outc
         .filter(|(_, route)| is_answer_route(&route.steps) && applies(route))
         .map(|(kind, _)| kind.to_owned())
         .collect();
-    if kinds.is_empty() || (run.is_none() && transfer.mark().is_none()) {
+    if kinds.is_empty() {
+        return None;
+    }
+    let file = FileSubject { path: path.clone(), blob: *blob, length: *length, sha256: *sha256, transfer: id };
+    let place = WorkFile { account: account.clone(), file };
+    if run.is_none() && transfer.mark().is_none() && !super::facts::has_later_run(state, &place, None) {
         return None;
     }
     // The scan of an upload that still has its temporary name does not accept the file.
@@ -103,8 +108,7 @@ fn new_watch(state: &State, id: TransferId, run: Option<EventId>) -> Option<Outc
         return None;
     }
 
-    let file = FileSubject { path: path.clone(), blob: *blob, length: *length, sha256: *sha256, transfer: id };
-    let mut row = OutcomeWatch::new(WorkFile { account: account.clone(), file }, state.clock_ms(), transfer.node);
+    let mut row = OutcomeWatch::new(place, state.clock_ms(), transfer.node);
     row.answers.routes = kinds;
     // An earlier file may have got such a name in the lost period too.
     row.answers.is_inherited = crate::recovery::lost_period(state).is_some_and(|lost| lost.may_hide_run_of(state, id));

@@ -8,10 +8,10 @@ use super::watch::{FileOutcome, OutcomeWatch, watch_of_answer, watches_of};
 use crate::ids::TransferId;
 use crate::names::AccountName;
 use crate::queue::{EventEnd, EventRecord, EventState};
-use crate::routes::{Step, passing_steps, wait_for_run};
+use crate::routes::{Route, Step, passing_steps, wait_for_run};
 use crate::runs::{self, Deliveries, WorkFile};
 use crate::state::State;
-use crate::{holds, transfers};
+use crate::{gate, holds, transfers};
 
 /// An archive may leave thousands of entries for a schedule. Its latest ones stand for the rest.
 const PLACES_MAX: usize = 16;
@@ -39,9 +39,19 @@ fn change(state: &mut State, account: &AccountName, file: TransferId, update: im
     }
 }
 
+/// Whether a later run is set up to deliver the file, or to bring it into a shared folder. `finished` has just done its work on the file.
+pub(super) fn has_later_run(state: &State, one: &WorkFile, finished: Option<&Route>) -> bool {
+    let path = &one.file.path;
+    wait_for_run(state, &one.account, path).is_some()
+        || gate::awaited_sharing(state, &one.account, one.file.transfer, std::slice::from_ref(path), finished).is_some()
+}
+
+fn is_awaited_after(state: &State, one: &WorkFile, finished: Option<&Route>) -> bool {
+    runs::is_in_folder(state, &one.account, &one.file.path, one.file.blob) && has_later_run(state, one, finished)
+}
+
 pub(super) fn is_awaited(state: &State, one: &WorkFile) -> bool {
-    runs::is_in_folder(state, &one.account, &one.file.path, one.file.blob)
-        && wait_for_run(state, &one.account, &one.file.path).is_some()
+    is_awaited_after(state, one, None)
 }
 
 /// Whether a completed run has only checked a file that is meant for a schedule. Its sender may have moved or deleted it meanwhile.
@@ -50,7 +60,7 @@ fn is_left_to_schedule(state: &State, event: &EventRecord, one: &WorkFile) -> bo
     !steps.any(|step| step.passes_file_on() || matches!(step.kind(), "delete" | "afterwards"))
         && event.file().is_some()
         && state.runs.work_files(event).contains(one)
-        && wait_for_run(state, &one.account, &one.file.path).is_some()
+        && has_later_run(state, one, None)
 }
 
 /// Records a name under which a later run may select the file.
@@ -68,8 +78,10 @@ pub(crate) fn note_selection(state: &mut State, event: &EventRecord, step: u32, 
     let delivers = event.route.delivers_after(state, step as usize);
     for one in files {
         note_place(state, one);
-        change(state, &event.account, one.file.transfer, |_, row| {
-            *row.work.runs.entry(event.id).or_default() |= delivers;
+        change(state, &event.account, one.file.transfer, |state, row| {
+            let is_guarded = event.route.has_guard() || state.gate.is_guarded(one.file.transfer);
+            let shares = is_guarded && event.route.sharing_of(state, &event.account, &one.file.path).is_some();
+            *row.work.runs.entry(event.id).or_default() |= delivers || shares;
         });
     }
 }
@@ -157,9 +169,11 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
             let is_done = if is_own {
                 has_files && !only_checks && ((is_included && is_past) || only_processes)
             } else {
-                is_included && (is_past || finished.contains(file))
+                let is_shared = only_processes && row.work.runs.get(&event.id) == Some(&true);
+                is_shared || (is_included && (is_past || finished.contains(file)))
             };
-            let waits = |one: &WorkFile| is_awaited(state, one) || is_left_to_schedule(state, event, one);
+            let route = is_completed.then_some(&*event.route);
+            let waits = |one: &WorkFile| is_awaited_after(state, one, route) || is_left_to_schedule(state, event, one);
             let is_final = is_last_run || !row.work.places.iter().any(waits);
             let is_skipped = state.transfer(*file).is_some_and(|transfer| transfer.marked_as().is_some());
             row.work.is_delivered |= is_done && is_final && !is_skipped;

@@ -42,10 +42,14 @@ fn forget_missing_runs(state: &State, row: &mut OutcomeWatch) {
 /// The contents count, and not the name, because a partner may rename a waiting file.
 fn can_be_selected(state: &State, one: &WorkFile) -> bool {
     let file = one.file.transfer;
+    let takes = |route: &routes::Route| {
+        let shares = route.has_guard() && route.sharing_of(state, &one.account, &one.file.path).is_some();
+        shares || route.takes(&one.file.path)
+    };
     state.has_live_contents(one.file.blob)
         && (!state.gate.has_bar(file)
             || routes::all_routes_of(state, &one.account)
-                .any(|route| route.takes(&one.file.path) && !holds::is_withheld(state, file, Some(route))))
+                .any(|route| takes(route) && !holds::is_withheld(state, file, Some(route))))
 }
 
 /// Whether the file's work has ended unfinished. The gate does not know this of a discarded file.

@@ -148,7 +148,12 @@ pub(super) fn end_facts(
         }
         let affected = if decides { Affected::RunAndWaiting(event.id) } else { work_of(event) };
         let reason = if kind == ClosureKind::Deleted { DELETED } else { failure.unwrap_or_default() };
-        let fact = FactKind::ended(affected, kind, reason, awaited);
+        let is_own = decides && event.file().is_some() && !kind.is_completion() && awaited.is_empty();
+        let fact = if is_own && has_only_shared(state, event, file) {
+            FactKind::ended(affected, ClosureKind::Completed, "", awaited)
+        } else {
+            FactKind::ended(affected, kind, reason, awaited)
+        };
         match facts.last_mut() {
             Some((alike, last)) if *last == fact => alike.push(file),
             _ => facts.push((vec![file], fact)),
@@ -159,6 +164,13 @@ pub(super) fn end_facts(
         facts.insert(0, (shared, FactKind::ended(Affected::Waiting, ClosureKind::Completed, "", Vec::new())));
     }
     facts
+}
+
+/// Whether the run has put the file into a shared folder, where members can read it, and has no other delivery.
+fn has_only_shared(state: &State, event: &EventRecord, file: TransferId) -> bool {
+    state.gate.bar_of(file).is_none()
+        && routes::passing_steps(&event.route.steps).next().is_none()
+        && crate::gate::has_entered_share_in(state, file, event.id)
 }
 
 fn kind_of_abandonment(state: &State, file: TransferId, end: EventEnd) -> ClosureKind {
