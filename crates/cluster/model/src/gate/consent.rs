@@ -8,6 +8,7 @@ use super::flights::FlightTerm;
 use super::lost_periods::is_unaccounted;
 use super::objection::Objection;
 use super::passage::Recipient;
+use super::shares::{can_share, has_entered_share, readable_twin};
 use super::standing::{Bar, OpenHold, is_shared, track};
 use super::{Gate, expiry};
 use crate::holds::transfers_held_by;
@@ -178,10 +179,13 @@ pub fn is_plain_resend(state: &State, event: &EventRecord) -> bool {
 
 /// Whether a copy has been delivered since the event's hold began, so that a person may not know of it.
 pub fn has_new_copies(state: &State, event: &EventRecord) -> bool {
-    transfers_held_by(state, event).into_iter().any(|file| {
-        let mut holds = state.gate.standings.get(&file).into_iter().flat_map(|row| &row.holds);
-        holds.any(|hold| hold.event == event.id && hold.copies != copies_of(state, file, event))
-    })
+    let files = transfers_held_by(state, event);
+    let has_new_copy = |file: &TransferId| {
+        let mut holds = state.gate.standings.get(file).into_iter().flat_map(|row| &row.holds);
+        holds.any(|hold| hold.event == event.id && hold.copies != copies_of(state, *file, event))
+    };
+    let names_no_twin = state.runs.hold(event.id).is_some_and(|hold| hold.earlier.is_none());
+    files.iter().any(has_new_copy) || (names_no_twin && readable_twin(state, &event.account, &files).is_some())
 }
 
 /// Whether the event's run has had an earlier hold, for which a late request may be meant.
@@ -238,9 +242,14 @@ fn has_doubt_about_every_recipient(state: &State, file: TransferId, event: &Even
 /// Empty unless the event is held because of another copy or version of one of its files.
 pub fn earlier_copies(state: &State, event: &EventRecord) -> EarlierCopies {
     let mut copies = EarlierCopies::default();
-    let Some(earlier) = state.runs.hold(event.id).and_then(|hold| hold.earlier) else { return copies };
+    let Some(hold) = state.runs.hold(event.id) else { return copies };
+    if hold.earlier.is_none() && !can_share(state, &event.account) {
+        return copies;
+    }
     let gate = &state.gate;
     let files = transfers_held_by(state, event);
+    let readable = readable_twin(state, &event.account, &files);
+    let Some(earlier) = hold.earlier.or(readable) else { return copies };
     let mut related = BTreeSet::new();
     let mut is_twin = false;
     for file in files.iter().copied().filter(|file| gate.standings.contains(file)) {
@@ -253,14 +262,19 @@ pub fn earlier_copies(state: &State, event: &EventRecord) -> EarlierCopies {
         related.extend(gate.twins_of(file).into_iter().chain([file]));
         is_twin |= gate.families_of(file).any(|family| gate.families_of(earlier).any(|other| other == family));
     }
+    if let Some(twin) = readable {
+        copies.count = copies.count.max(1);
+        if twin != earlier && fate_in_words(state, twin, event).is_empty() {
+            copies.lines.push(format!("{} may have been downloaded from a shared folder", twin.in_words()));
+        }
+    }
     if is_twin && gate.is_guarded(earlier) && fate_in_words(state, earlier, event).is_empty() {
         let is_stored = gate
             .standings
             .get(&earlier)
             .is_some_and(|row| row.contents.iter().any(|blob| state.has_live_contents(*blob)));
         let fate = if is_stored { "" } else { ", and its file is gone" };
-        let doubt =
-            if super::shares::can_share(state, &event.account) { ", but it may have been downloaded" } else { "" };
+        let doubt = if can_share(state, &event.account) { ", but it may have been downloaded" } else { "" };
         copies.lines.push(format!("{} has not been delivered{fate}{doubt}", earlier.in_words()));
     }
     related.extend((is_twin && gate.is_guarded(earlier)).then_some(earlier));
@@ -279,6 +293,7 @@ pub fn earlier_copies(state: &State, event: &EventRecord) -> EarlierCopies {
             && !row.is_processed
             && !row.has_parts
             && expiry::exists(state, earlier, row)
+            && !has_entered_share(state, earlier)
     });
     copies.withdrawable =
         (is_twin && is_open && !gate.is_refused(earlier) && !files.contains(&earlier)).then_some(earlier);

@@ -10,7 +10,7 @@ use super::passage::{Passage, Recipient};
 use super::ruling::Judge;
 use super::standing::is_shared;
 use crate::files::FileRecord;
-use crate::ids::TransferId;
+use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::partners::Right;
 use crate::queue::EventRecord;
@@ -53,6 +53,34 @@ pub(crate) fn collectable_twin(state: &State, event: &EventRecord) -> Option<Tra
     others.find(was_readable).filter(|_| can_share(state, &event.account))
 }
 
+/// A twin of these held files that another account may have downloaded by now, and that no release of theirs has covered. A release
+/// can make a file readable without any further step, so the gate would not see the repetition.
+pub(super) fn readable_twin(state: &State, account: &AccountName, files: &[TransferId]) -> Option<TransferId> {
+    let gate = &state.gate;
+    if !state.formats().has(crate::Feature::BalancedDays) || !can_share(state, account) {
+        return None;
+    }
+    let mut known = BTreeSet::from_iter(files.iter().copied());
+    let mut families = BTreeSet::new();
+    for file in files.iter().copied().filter(|file| gate.is_guarded(*file)) {
+        families.extend(gate.families_of(file));
+        for consent in gate.standings.get(&file).into_iter().flat_map(|row| &row.consents) {
+            if let Objection::Continues { file: twin } = consent {
+                known.insert(*twin);
+            }
+        }
+    }
+
+    let was_readable = |other: &TransferId| {
+        gate.standings.get(other).is_some_and(|row| {
+            let is_free = row.bar.is_none() && row.holders(state).next().is_none();
+            row.is_guarded && (is_free || row.released_run.is_some())
+        })
+    };
+    let members = families.into_iter().flat_map(|first| [first].into_iter().chain(gate.members(first)));
+    members.filter(|other| !known.contains(other)).take(EXAMINED_MAX).find(was_readable)
+}
+
 /// Makes the guard's hold one that no bulk release ends.
 pub(crate) fn note_collectable_twin(gate: &mut Gate, event: &EventRecord, twin: TransferId) {
     let objection = event.file().map(|own| (Objection::Continues { file: twin }, own.transfer));
@@ -71,7 +99,8 @@ pub(crate) fn note_collectable_repetition(
     }
 }
 
-/// Whether the reader must wait for the guard of a schedule that is going to select the file at this path of `owner`.
+/// Whether the reader must wait for a guard: that of a run which is going to select the file at this path of `owner`, or any guard
+/// while the file has a temporary name.
 pub(crate) fn awaits_guard(
     state: &State,
     reader: &AccountName,
@@ -83,11 +112,15 @@ pub(crate) fn awaits_guard(
         return false;
     }
     let sender = state.transfer(file.transfer).map_or(owner, |row| &row.account);
+    let has_guard = |account| all_routes_of(state, account).any(Route::has_guard);
+    if sender == reader || !(has_guard(owner) || has_guard(sender)) {
+        return false;
+    }
+    let Ok(path) = FilePath::parse(path) else { return false };
     let mut guarded =
         all_routes_of(state, owner).filter(|route| route.has_guard() && !crate::routes::rests(state, owner, route));
-    sender != reader
-        && guarded
-            .any(|route| FilePath::parse(path).is_ok_and(|path| route.selects_for_guard(&path, file.is_imported())))
+    crate::parameters::temporary_names(state).contain(path.file_name())
+        || guarded.any(|route| route.selects_for_guard(&path, file.is_imported()))
 }
 
 /// See [`Recipient::SharedFolder`].
@@ -102,9 +135,20 @@ pub(super) fn is_other_way(state: &State, one: &Recipient, other: &Recipient) ->
     else {
         return false;
     };
-    let Ok(account) = AccountName::parse(account) else { return false };
-    let mut shares = state.settings_of(&account).shared_folders().chain(state.shares_owned_by(&account));
-    shares.any(|share| digest_of_share(&share.owner, share.folder.as_str()) == *digest)
+    shares_of(state, account).contains(digest)
+}
+
+/// Whether the recipients are two accounts that see the same shared folder.
+fn have_common_share(state: &State, one: &Recipient, other: &Recipient) -> bool {
+    let (Recipient::Account(one), Recipient::Account(other)) = (one, other) else { return false };
+    one != other && !shares_of(state, one).is_disjoint(&shares_of(state, other))
+}
+
+/// The digests of the shared folders that the account owns or sees.
+fn shares_of(state: &State, account: &str) -> BTreeSet<u64> {
+    let Ok(account) = AccountName::parse(account) else { return BTreeSet::new() };
+    let shares = state.settings_of(&account).shared_folders().chain(state.shares_owned_by(&account));
+    shares.map(|share| digest_of_share(&share.owner, share.folder.as_str())).collect()
 }
 
 /// The twin, or the guarded file itself, that has reached the recipient [the other way](is_other_way) in an earlier run.
@@ -131,6 +175,11 @@ pub(crate) fn has_entered_share(state: &State, file: TransferId) -> bool {
     state.gate.records_of(file).any(|(key, _)| matches!(key.recipient, Recipient::SharedFolder(_)))
 }
 
+pub(crate) fn has_entered_share_in(state: &State, file: TransferId, run: EventId) -> bool {
+    let mut records = state.gate.records_of(file);
+    records.any(|(key, record)| matches!(key.recipient, Recipient::SharedFolder(_)) && record.run == run)
+}
+
 /// Whether a schedule is yet to bring the file, which has these names, through the gate of a shared folder. `finished` is the route
 /// that has just completed its work on the file.
 pub(crate) fn awaited_sharing(
@@ -152,7 +201,8 @@ pub(crate) fn awaited_sharing(
 }
 
 impl Judge<'_> {
-    /// Counts the copies that have reached the same folder the other way: through an account, or through its share.
+    /// Counts the copies that have reached the same folder the other way: through an account, or through its share. A file may go to
+    /// several members on purpose, so only a twin's copy at another member counts.
     pub(super) fn examine_share_aliases(&mut self, position: u32, file: TransferId, recipient: &Recipient) {
         let passage = self.passage;
         let Passage { state, run, .. } = *passage;
@@ -160,14 +210,17 @@ impl Judge<'_> {
             return;
         }
         let mut counts: BTreeMap<&Recipient, u32> = BTreeMap::new();
+        let mut of_twins = BTreeSet::new();
         for other in state.gate.twins_of(file).into_iter().chain([file]) {
             for (key, record) in state.gate.records_of(other) {
                 let times = if other == file { record.times_before(run.id) } else { record.times };
                 *counts.entry(&key.recipient).or_default() += times;
+                of_twins.extend((other != file).then_some(&key.recipient));
             }
         }
         for (earlier, count) in counts {
-            if count > 0 && is_other_way(state, earlier, recipient) {
+            let is_fellow_member = of_twins.contains(earlier) && have_common_share(state, earlier, recipient);
+            if count > 0 && (is_fellow_member || is_other_way(state, earlier, recipient)) {
                 self.add_objection(position, file, Objection::Copies { recipient: earlier.clone(), count });
             }
         }

@@ -267,9 +267,8 @@ pub(crate) fn is_withheld(state: &State, file: TransferId, route: Option<&Route>
         bar => bar.is_some(),
     };
     let is_growing = row.next_block_due_ms.is_some_and(|due_ms| due_ms > state.clock_ms());
-    is_growing
-        || row.holders(state).next().is_some()
-        || (is_barred && route.is_none_or(|route| passing_steps(&route.steps).next().is_some()))
+    let only_cleans_up = |route: &Route| !route.has_guard() && passing_steps(&route.steps).next().is_none();
+    is_growing || row.holders(state).next().is_some() || (is_barred && !route.is_some_and(only_cleans_up))
 }
 
 /// Whether only its sender may read a file in a shared folder: the file is held or barred, or its run has checks ahead.

@@ -146,7 +146,11 @@ impl Route {
 
     /// How a run of this route reaches a file that has not started it. A schedule that only cleans up does not take a file.
     fn reach_of(&self, path: &FilePath, delivers_after: impl Fn(usize) -> bool) -> Option<Reached> {
-        let of_step = |(index, step): (usize, &Step)| match step {
+        (0..self.steps.len()).filter_map(|index| self.reach_of_step(index, path, &delivers_after)).max()
+    }
+
+    fn reach_of_step(&self, index: usize, path: &FilePath, delivers_after: impl Fn(usize) -> bool) -> Option<Reached> {
+        match &self.steps[index] {
             Step::Action { kind: ActionKind::WaitFor, settings } => {
                 let reach = Reach::of(settings);
                 // By default, the step looks only beside the files that start the route.
@@ -161,8 +165,7 @@ impl Route {
                 takes.then_some(if self.selector().is_some() { Reached::AfterTrigger } else { Reached::BySchedule })
             }
             _ => None,
-        };
-        self.steps.iter().enumerate().filter_map(of_step).max()
+        }
     }
 
     /// Whether a run of this route may deliver a file that has not started it.
@@ -171,7 +174,7 @@ impl Route {
         self.reach_of(path, delivers_after).is_some_and(|reached| reached != Reached::AsTrigger)
     }
 
-    /// Whether this schedule selects the file, and brings it to a guard that has no condition.
+    /// Whether this schedule or trigger's route takes the file, and brings it to a guard that has no condition.
     pub(crate) fn selects_for_guard(&self, path: &FilePath, is_imported: bool) -> bool {
         let takes_imports = |step: &Step| matches!(step, Step::Action { settings, .. } if Reach::of(settings).imported);
         let guards_after = |index: usize| {
@@ -182,7 +185,10 @@ impl Route {
             let mut own = later.take_while(|(_, step)| step.kind() != "select");
             own.any(|(at, step)| step.kind() == "guard" && condition_of(&self.steps, at).is_none())
         };
-        self.reach_of(path, guards_after) == Some(Reached::BySchedule)
+        (0..self.steps.len()).any(|index| {
+            self.reach_of_step(index, path, |_| true).is_some_and(|reached| reached != Reached::AsTrigger)
+                && guards_after(index)
+        })
     }
 
     /// Whether this schedule selects the file, and puts it into a shared folder in which it does not lie yet.

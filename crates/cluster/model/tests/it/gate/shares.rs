@@ -183,3 +183,129 @@ fn an_upload_into_a_share_waits_for_the_guard_of_a_schedule() {
         assert!(state.withheld_in_share(&name("a"), "out/x").is_none());
     }
 }
+
+fn is_withheld(state: &State, file: &str) -> bool {
+    state.withheld_in_share(&name("b"), file).is_some()
+}
+
+#[test]
+fn a_twin_that_has_become_readable_during_a_hold_needs_a_consent() {
+    let mut state = sharing(vec![action(ActionKind::Guard), action(ActionKind::Hold)]);
+    let first = payment(&mut state, 1);
+    crate::holds::holds(&mut state, first, "after the cut-off");
+    let second = payment(&mut state, 2);
+    assert_eq!(gate::earlier_copies(&state, event(&state, first)).count, 0);
+
+    assert!(release(&mut state, second, 1));
+    ended(&mut state, second, WorkEnd::Done);
+    assert!(gate::has_new_copies(&state, event(&state, first)));
+    assert_eq!([0, 1].map(|copies| release(&mut state, first, copies)), [false, true]);
+}
+
+#[test]
+fn a_duplicate_that_a_schedules_guard_has_held_in_a_share_needs_a_consent() {
+    let mut state = with_checked_payment();
+    let first = state.file(&name("a"), &path("pay1")).unwrap().clone();
+    apply(&mut state, [route("a", "file.received", Vec::new()), stored("a", "pay2", 2, 1)]);
+    let steps = [ActionKind::Schedule, ActionKind::Select, ActionKind::Guard].map(action);
+    apply(&mut state, [route("a", "file.scheduled.s", steps.to_vec()), fire(Firing::Now)]);
+    let id = claimed(&mut state, 1, 1)[0];
+    let select = RunChange::Select { files: vec![(path("pay2"), BlobId(2))], adds: false };
+    let Command::Runs(ChangeRun(command)) = change_of(&state, id, select) else { unreachable!() };
+    apply(&mut state, [Command::Runs(ChangeRun(ChangeRun { step: 1, ..command }))]);
+    change(&mut state, id, RunChange::Guard(Box::new(with_id("1"))));
+    ended(&mut state, id, WorkEnd::Returned);
+
+    assert_eq!(state.runs.hold(id).unwrap().earlier, Some(first.transfer));
+    assert_eq!([0, 1].map(|copies| release(&mut state, id, copies)), [false, true]);
+}
+
+#[test]
+fn a_temporary_file_in_a_share_is_unreadable_if_its_sender_has_a_guard() {
+    for (steps, expected) in [(vec![action(ActionKind::Guard)], true), (vec![Step::CHECKSUM], false)] {
+        let mut state = sharing(steps);
+        apply(&mut state, [stored("a", "out/x.filepart", 1, 1)]);
+        assert_eq!(is_withheld(&state, "payments/x.filepart"), expected);
+    }
+}
+
+#[test]
+fn an_upload_into_a_share_waits_for_the_guard_of_a_triggers_route() {
+    let select = step(ActionKind::Select, r#""folder":"out","names":["*.xml"]"#);
+    let include = step(ActionKind::WaitFor, r#""names":["*.xml"],"include":true"#);
+    let wait = step(ActionKind::WaitFor, r#""names":["*.xml"]"#);
+    let guard = action(ActionKind::Guard);
+    for (steps, expected) in
+        [([&select, &guard], true), ([&include, &guard], true), ([&guard, &include], false), ([&wait, &guard], false)]
+    {
+        let selector = Box::new(Selector { names: vec!["*.go".to_owned()], ..Selector::default() });
+        let all =
+            [Step::When { selector, settings: String::new() }].into_iter().chain(steps.map(Step::clone)).collect();
+        let mut state = sharing(Vec::new());
+        apply(&mut state, [route("a", "file.received.trigger", all), stored("a", "out/x.xml", 1, 1)]);
+        assert_eq!(is_withheld(&state, "payments/x.xml"), expected, "{steps:?}");
+    }
+}
+
+#[test]
+fn a_twins_copy_at_another_member_of_the_share_needs_a_consent() {
+    let copy_to = |account: &str| step(ActionKind::Copy, &format!(r#""account":"{account}""#));
+    let place_at = |account: &str| {
+        [RunChange::Place { account: Some(name(account)), paths: vec![path("x")], moves: false, replaces: false }]
+    };
+    for (is_member, expected) in [(true, false), (false, true)] {
+        let mut state = cluster(guarded_with(copy_to("b")));
+        let folders = StoredSetting::SharedFolders(vec![crate::shared_folders::shared("payments", "b", "out")]);
+        let groups = StoredSetting::Groups(Vec::from_iter(is_member.then(|| name("readers"))));
+        apply(&mut state, [group("readers", vec![folders]), with("c", vec![groups])]);
+        let first = payment(&mut state, 1);
+        ended(&mut state, first, failed());
+
+        apply(&mut state, [route("a", "file.received", guarded_with(copy_to("c")))]);
+        let second = payment(&mut state, 2);
+        assert!(release(&mut state, second, 0) && finishes(&mut state, second, &place_at("c")));
+        retry(&mut state, first);
+        assert_eq!(finishes(&mut state, first, &place_at("b")), expected);
+    }
+}
+
+#[test]
+fn a_file_that_has_entered_a_share_stays_delivered_and_cannot_be_withdrawn() {
+    let mut state = sharing(vec![action(ActionKind::Guard), action(ActionKind::Copy), Step::CHECKSUM]);
+    let first = payment(&mut state, 1);
+    change(&mut state, first, place(&["out/x"], false));
+    ended(&mut state, first, failed());
+    let second = payment(&mut state, 2);
+    assert_eq!(gate::earlier_copies(&state, event(&state, second)).withdrawable, None);
+
+    apply(&mut state, [operate(first, EventAction::Discard)]);
+    assert_eq!(counts(&so_far(&state)), [0, 2, 1, 0, 0, 1]);
+}
+
+#[test]
+fn a_schedule_with_a_guard_leaves_out_a_rejected_file() {
+    let mut state = with_checked_payment();
+    let twin = payment(&mut state, 2);
+    state.apply(&operate(twin, EventAction::Reject(decision(&state, twin, 0)))).unwrap();
+    for (kind, expected) in [(ActionKind::Guard, true), (ActionKind::Delete, false)] {
+        let steps = vec![action(ActionKind::Schedule), action(ActionKind::Select), action(kind)];
+        let route = Route { steps, ..Route::default() };
+        assert_eq!(holds::is_withheld(&state, TransferId(2), Some(&route)), expected, "{kind:?}");
+    }
+}
+
+#[test]
+fn a_file_is_accepted_only_when_its_schedule_has_shared_it() {
+    use crate::outcomes::{answer_route, answered};
+    let mut state = sharing(vec![action(ActionKind::Guard)]);
+    let share = step(ActionKind::Move, r#""folder":"out""#);
+    let steps = vec![action(ActionKind::Schedule), action(ActionKind::Select), share.clone()];
+    apply(&mut state, [route("a", "file.scheduled.s", steps), answer_route("a")]);
+    let id = payment(&mut state, 1);
+    ended(&mut state, id, WorkEnd::Done);
+    assert_eq!(answered(&mut state), []);
+
+    let id = batch(&mut state, share);
+    assert!(finishes(&mut state, id, &[place(&["out/x"], true)]));
+    assert_eq!(answered(&mut state), [outcomes::FileOutcome::Accepted]);
+}
