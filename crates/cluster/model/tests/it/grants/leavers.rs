@@ -397,7 +397,7 @@ fn a_password_from_staff_is_remembered_after_its_replacement() {
     if let Command::Administrators(PutAdministrator { now_ms, .. }) = &mut namesake {
         *now_ms = state.clock_ms() + 1000;
     }
-    apply(&mut state, [removal("ada"), namesake]);
+    apply(&mut state, [removal("cy"), removal("ada"), namesake]);
     assert_eq!(grants::passwords_known_to_others(&state, &partner, "ada", "password"), ["given"]);
     assert_eq!(grants::passwords_known_to_others(&state, &colleague, "ada", "password").len(), 2);
 }
