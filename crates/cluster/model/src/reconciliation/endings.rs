@@ -166,9 +166,11 @@ pub(super) fn end_facts(
     facts
 }
 
-/// Whether the run has put the file into a shared folder, where members can read it, and has no other delivery.
+/// Whether the run has put the file into a shared folder, where members could read it, and has no other delivery.
 fn has_only_shared(state: &State, event: &EventRecord, file: TransferId) -> bool {
-    state.gate.bar_of(file).is_none()
+    let mut ahead = event.route.steps.iter().skip(state.runs.open_step(event) as usize);
+    !state.gate.is_refused(file)
+        && !ahead.any(Step::is_check)
         && routes::passing_steps(&event.route.steps).next().is_none()
         && crate::gate::has_entered_share_in(state, file, event.id)
 }

@@ -278,9 +278,10 @@ fn an_administrators_link_meets_a_deadline_only_if_its_recipient_is_a_contact() 
         let now_ms = state.clock_ms();
         let row = Activity {
             protocol: Protocol::Link,
+            bytes: file.length,
             fetched: None,
             file: Some(Box::new(ActivityFile { contents, start: 0, link })),
-            ..downloaded("b", "out/x", file.length, now_ms)
+            ..downloaded("b", "out/x", 1, now_ms)
         };
         apply(&mut state, [RecordActivity { rows: vec![row], now_ms }.into()]);
         assert_eq!(shown(&mut state, "b"), expected, "{contact}");

@@ -192,7 +192,9 @@ fn is_withheld(state: &State, file: &str) -> bool {
 fn a_twin_that_has_become_readable_during_a_hold_needs_a_consent() {
     let mut state = sharing(vec![action(ActionKind::Guard), action(ActionKind::Hold)]);
     let first = payment(&mut state, 1);
-    crate::holds::holds(&mut state, first, "after the cut-off");
+    let late = HoldRequest { reason: "after the cut-off".to_owned(), earlier: None, repeats_step: false };
+    change(&mut state, first, RunChange::Hold(late));
+    ended(&mut state, first, WorkEnd::Returned);
     let second = payment(&mut state, 2);
     assert_eq!(gate::earlier_copies(&state, event(&state, first)).count, 0);
 
