@@ -10,7 +10,7 @@ use super::findings::{ListFinding, ListFindingKind};
 use super::list::{ListedRow, ReceiverList};
 
 /// The beginnings of cells by which a receiver lists a file that it does not have.
-const DENIALS: [&str; 16] = [
+const DENIALS: &[&str] = &[
     "no",
     "not",
     "false",
@@ -19,6 +19,14 @@ const DENIALS: [&str; 16] = [
     "error",
     "rejected",
     "rjct",
+    "refused",
+    "denied",
+    "declined",
+    "invalid",
+    "nok",
+    "nak",
+    "nack",
+    "ko",
     "incomplete",
     "expected",
     "nein",
@@ -49,7 +57,7 @@ fn objection(finding: &ListFinding<'_>, sent: &DeliveredFiles, list: &ReceiverLi
         Some("several files have this entry, and the list does not tell which of them has arrived")
     } else if unknown().any(|one| one.ambiguous_keys.contains(key)) {
         Some("the row may stand for a delivery outside this comparison, such as one of another day")
-    } else if finding.rows.iter().any(|row| denies_arrival(row)) {
+    } else if finding.rows.iter().any(|row| denies_arrival(row, list.column.index)) {
         Some("another cell of the row may mean that the receiver has not accepted the file")
     } else if key == DeliveredFile::CHECKSUM {
         None
@@ -66,8 +74,12 @@ fn objection(finding: &ListFinding<'_>, sent: &DeliveredFiles, list: &ReceiverLi
     }
 }
 
-fn denies_arrival(row: &ListedRow) -> bool {
-    row.filled().any(|cell| DENIALS.contains(&cell.split([' ', ':']).next().unwrap_or(cell).to_lowercase().as_str()))
+/// The compared cell does not count, because a name such as `error-log.xml` says nothing about its arrival.
+fn denies_arrival(row: &ListedRow, compared: usize) -> bool {
+    let others = row.cells.iter().enumerate().filter(|(index, _)| *index != compared);
+    let mut first_words =
+        others.filter_map(|(_, cell)| cell.split(|one: char| !one.is_alphanumeric()).find(|word| !word.is_empty()));
+    first_words.any(|word| DENIALS.contains(&word.to_lowercase().as_str()))
 }
 
 /// An event qualifies if every file that its answer would settle is proven, with all its entries.

@@ -133,6 +133,10 @@ fn a_row_proves_an_arrival_only_if_it_can_stand_for_nothing_else() {
         ("a\na", json!([2])),
         ("a\na\nb\nb", json!([])),
         ("a;ok\nb;Not received", json!([])),
+        ("a;ok\nb;Not-received", json!([])),
+        ("a;ok\nb;(NOK)", json!([])),
+        ("a;ok\nb;Fehler!", json!([])),
+        ("a;ok\nb;ok", json!([3])),
         ("7\nB1", json!([3])),
     ] {
         assert_eq!(compare(&files, list).unwrap()["proven_events"], proven, "{list}");
