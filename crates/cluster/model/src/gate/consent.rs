@@ -262,13 +262,17 @@ pub fn earlier_copies(state: &State, event: &EventRecord) -> EarlierCopies {
         related.extend(gate.twins_of(file).into_iter().chain([file]));
         is_twin |= gate.families_of(file).any(|family| gate.families_of(earlier).any(|other| other == family));
     }
+    let is_released = |twin| gate.standings.get(&twin).is_some_and(|row| row.released_run.is_some());
     if let Some(twin) = readable {
         copies.count = copies.count.max(1);
-        if twin != earlier && fate_in_words(state, twin, event).is_empty() {
-            copies.lines.push(format!("{} may have been downloaded from a shared folder", twin.in_words()));
+        if is_released(twin) && fate_in_words(state, twin, event).is_empty() {
+            copies
+                .lines
+                .push(format!("{} was released, and may have been downloaded from a shared folder", twin.in_words()));
         }
     }
-    if is_twin && gate.is_guarded(earlier) && fate_in_words(state, earlier, event).is_empty() {
+    let is_described = readable == Some(earlier) && is_released(earlier);
+    if is_twin && gate.is_guarded(earlier) && !is_described && fate_in_words(state, earlier, event).is_empty() {
         let is_stored = gate
             .standings
             .get(&earlier)

@@ -227,7 +227,7 @@ impl Objection {
             ),
             Self::LateTwin { file } => format!(
                 "{path} has the contents of transfer {file}, which was restored from the old cluster: \
-                 reject it if it is a repetition and that transfer was or will be delivered"
+                 reject it if it is a repetition, and that transfer or an earlier repetition was or will be delivered"
             ),
             Self::Listed { .. } => format!("{path} was released for other destinations"),
             Self::LateQuarantine => format!("{path} comes from a file that the old cluster has quarantined"),

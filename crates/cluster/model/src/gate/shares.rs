@@ -71,14 +71,18 @@ pub(super) fn readable_twin(state: &State, account: &AccountName, files: &[Trans
         }
     }
 
+    // Only a later twin was certainly held by its guard. An earlier one may have been readable before it was held or barred.
+    let newest = files.iter().max()?;
     let was_readable = |other: &TransferId| {
         gate.standings.get(other).is_some_and(|row| {
-            let is_free = row.bar.is_none() && row.holders(state).next().is_none();
-            row.is_guarded && (is_free || row.released_run.is_some())
+            let is_stopped = gate.is_refused(*other) || row.holders(state).next().is_some();
+            row.is_guarded && (other < newest || !is_stopped || row.released_run.is_some())
         })
     };
     let members = families.into_iter().flat_map(|first| [first].into_iter().chain(gate.members(first)));
-    members.filter(|other| !known.contains(other)).take(EXAMINED_MAX).find(was_readable)
+    let mut others = members.filter(|other| !known.contains(other));
+    // A twin beyond the limit counts as readable.
+    others.by_ref().take(EXAMINED_MAX).find(was_readable).or_else(|| others.next())
 }
 
 /// Makes the guard's hold one that no bulk release ends.
@@ -112,15 +116,16 @@ pub(crate) fn awaits_guard(
         return false;
     }
     let sender = state.transfer(file.transfer).map_or(owner, |row| &row.account);
-    let has_guard = |account| all_routes_of(state, account).any(Route::has_guard);
-    if sender == reader || !(has_guard(owner) || has_guard(sender)) {
+    if sender == reader || guarded_routes(state, owner).chain(guarded_routes(state, sender)).next().is_none() {
         return false;
     }
     let Ok(path) = FilePath::parse(path) else { return false };
-    let mut guarded =
-        all_routes_of(state, owner).filter(|route| route.has_guard() && !crate::routes::rests(state, owner, route));
-    crate::parameters::temporary_names(state).contain(path.file_name())
-        || guarded.any(|route| route.selects_for_guard(&path, file.is_imported()))
+    let awaits_name = !file.is_imported() && crate::parameters::temporary_names(state).contain(path.file_name());
+    awaits_name || guarded_routes(state, owner).any(|route| route.selects_for_guard(&path, file.is_imported()))
+}
+
+fn guarded_routes<'a>(state: &'a State, account: &'a AccountName) -> impl Iterator<Item = &'a Route> {
+    all_routes_of(state, account).filter(|route| route.has_guard() && !crate::routes::rests(state, account, route))
 }
 
 /// See [`Recipient::SharedFolder`].

@@ -42,28 +42,33 @@ pub(crate) fn note_early_expiry(state: &mut State, from_ms: u64) {
 impl Judgement<'_> {
     pub(super) fn judge_early_expiry(&mut self, index: usize) {
         let clock_ms = self.state.clock_ms();
-        if let Some(jump_ms) = doubted_jump_ms(self.state) {
+        let after_jump = doubted_jump_ms(self.state).and_then(|jump_ms| {
             let now_ms = clock_ms.saturating_sub(jump_ms);
             let doubt = EarlyExpiry { wrong_ms: clock_ms, true_ms: now_ms, now_ms };
-            self.judge_forgotten(index, &doubt, "and correct the time with `flotilla clock confirm`");
-        } else if let Some((wrong_ms, true_ms)) = wrong_and_true_ms(self.state) {
+            self.finding_about(&doubt, "and correct the time with `flotilla clock confirm`")
+        });
+        let finding = after_jump.or_else(|| {
+            let (wrong_ms, true_ms) = wrong_and_true_ms(self.state)?;
             let doubt = EarlyExpiry { wrong_ms, true_ms, now_ms: clock_ms };
-            self.judge_forgotten(index, &doubt, "or end these holds with `flotilla guard trust`");
+            self.finding_about(&doubt, "or end these holds with `flotilla guard trust`")
+        });
+        if let Some(finding) = finding {
+            self.add_objection(index, &finding);
         }
     }
 
-    fn judge_forgotten(&mut self, index: usize, doubt: &EarlyExpiry, remedy: &str) {
+    /// `None` if the guard would have forgotten all those files by now anyway.
+    fn finding_about(&self, doubt: &EarlyExpiry, remedy: &str) -> Option<String> {
         let period_ms = self.check.period_ms;
         let from_ms = doubt.now_ms.saturating_sub(period_ms).max(self.state.header.cluster.created_ms);
         let until_ms = doubt.wrong_ms.saturating_sub(period_ms).min(doubt.true_ms);
-        if from_ms < until_ms && self.check.compares_files() {
-            let finding = format!(
+        (from_ms < until_ms && self.check.compares_files()).then(|| {
+            format!(
                 "may repeat a file from {} to {}, which the guards forgot while the cluster's time was ahead: \
                  ask the sender, {remedy}",
                 in_utc(from_ms),
                 in_utc(until_ms)
-            );
-            self.add_objection(index, &finding);
-        }
+            )
+        })
     }
 }
