@@ -104,7 +104,6 @@ pub(super) fn new_secret(key: &str, replaces: bool) -> KeyChange {
     }
 }
 
-/// The methods that return an `Option` have recorded an error if they return `None`.
 /// Names the logins that the commands close, for example by moving an account away from the delegate who has set its password.
 fn closed_logins(before: &State, after: &State, commands: &[Command]) -> Vec<String> {
     let mut warnings = Vec::new();
@@ -117,6 +116,7 @@ fn closed_logins(before: &State, after: &State, commands: &[Command]) -> Vec<Str
     warnings
 }
 
+/// The methods that return an `Option` have recorded an error if they return `None`.
 impl<'a> Planner<'a> {
     pub(super) fn new(
         admin: &'a Admin,
