@@ -59,7 +59,7 @@ pub(crate) fn note_download(state: &mut State, row: &mut Activity) {
     row.fetched = row.fetched.or(completed);
 }
 
-/// Whether an administrator has given the file to somebody who is none of the account's contacts.
+/// Whether an administrator has given the file to somebody who is not a contact of the account.
 pub(crate) fn is_by_third_party(state: &State, row: &Activity) -> bool {
     let Some(grant) = row.link_download().and_then(|download| state.grants.get(&download.grant)) else { return false };
     let is_given_by_hand =
