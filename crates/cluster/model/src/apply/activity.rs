@@ -1,7 +1,14 @@
 //! The reactions of all subjects to a partner's activity.
 
+use std::collections::BTreeMap;
+
 use crate::tracking::{Activity, ActivityKind, TrackingCommand, add_activity, feed_read, forget_activity};
-use crate::{NoSuchIntegration, Outcome, Rejection, State, expectations, files, legacy, reviews};
+use crate::{Feature, FilePath, NoSuchIntegration, Outcome, Rejection, State, expectations, files, legacy, reviews};
+
+/// Each node gathers its rows for a second, so a download and a rename are recorded this close to each other, in either order.
+const RECENT_MS: u64 = 10_000;
+/// Bounds the rows of earlier commands that one command reads.
+const RECENT_ROWS_MAX: usize = 1000;
 
 impl TrackingCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
@@ -38,9 +45,46 @@ pub(crate) fn record_activity(state: &mut State, rows: &[Activity], now_ms: u64)
         }
         add_activity(state, if has_limits { row.shortened() } else { row });
     }
+    if rows.iter().any(|row| row.kind == ActivityKind::Rename || row.fetched.is_some()) {
+        follow_renames(state, rows.len());
+    }
     // Remove up to twice as many records as were added. If the limit was lowered, the log then shrinks gradually, without a long
     // pause.
     let came = if has_limits { rows.iter().map(Activity::records).sum() } else { rows.len() };
     forget_activity(state, 2 * came + 1);
     Ok(Outcome::Done)
+}
+
+/// Marks the files that were renamed before their download was recorded. `added` is the number of new rows.
+fn follow_renames(state: &mut State, added: usize) {
+    if !state.formats().has(Feature::SafeRecovery) {
+        return;
+    }
+    let since_ms = state.header.clock_ms.saturating_sub(RECENT_MS);
+    let newest_first = state.tracking.activity().values().rev().take(added + RECENT_ROWS_MAX);
+    let recent = newest_first.enumerate().take_while(|(age, row)| *age < added || row.at_ms >= since_ms);
+    let recent: Vec<_> = recent.map(|(_, row)| row).filter(|row| row.failure.is_none()).collect();
+    let renames = recent.iter().rev().filter(|row| row.kind == ActivityKind::Rename);
+    let targets: BTreeMap<_, _> =
+        renames.filter_map(|row| Some(((&row.account, row.path.as_str()), row.target.as_deref()?))).collect();
+    if targets.is_empty() {
+        return;
+    }
+
+    let mut moved = Vec::new();
+    for row in recent.iter().filter(|row| !row.is_through_staff_link()) {
+        let Some(blob) = row.fetched else { continue };
+        // The file may have moved with one of its folders.
+        for end in row.path.match_indices('/').map(|(at, _)| at).chain([row.path.len()]) {
+            let (renamed, rest) = row.path.split_at(end);
+            let Some(target) = targets.get(&(&row.account, renamed)) else { continue };
+            let Ok(path) = FilePath::parse(&format!("{target}{rest}")) else { continue };
+            if state.file(&row.account, &path).is_some_and(|file| file.fetched_ms.is_none()) {
+                moved.push((row.account.clone(), path, blob, row.at_ms));
+            }
+        }
+    }
+    for (account, path, blob, at_ms) in moved {
+        files::note_download(state, &account, path.as_str(), blob, at_ms);
+    }
 }

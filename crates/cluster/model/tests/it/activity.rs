@@ -2,7 +2,7 @@
 
 use crate::audit::reloaded;
 use crate::common::*;
-use crate::folders::begin;
+use crate::folders::{begin, relocate};
 use flotilla_model::*;
 
 pub(crate) fn downloaded(account: &str, file: &str, blob: u128, at_ms: u64) -> Activity {
@@ -67,6 +67,32 @@ fn rows_are_limited_by_age_and_by_count() {
     assert!(state.tracking.activity().is_empty(), "also when nobody does anything");
     record(&mut state, vec![downloaded("b", "z", 2, later_ms)], later_ms);
     assert_eq!(state.tracking.activity().len(), 1);
+}
+
+#[test]
+fn a_download_counts_although_its_file_was_renamed_before_the_record() {
+    for (from, to, new_path) in [("out/x", "out/x.done", "out/x.done"), ("out", "done", "done/x")] {
+        for (blob, batches) in [(1, &[&[0, 1][..]][..]), (1, &[&[0], &[1]]), (1, &[&[1], &[0]]), (2, &[&[0, 1]])] {
+            let mut state = three_nodes();
+            let upgrade = set_text(parameter_names::FORMATS, &Release::newest().to_string());
+            crate::automation::apply(
+                &mut state,
+                [begin(), upgrade, stored("b", "out/x", 1, 1), relocate("b", from, to)],
+            );
+            let rename = Activity {
+                kind: ActivityKind::Rename,
+                target: Some(to.to_owned()),
+                fetched: None,
+                ..downloaded("b", from, 0, CREATED_MS)
+            };
+            let rows = [downloaded("b", "out/x", blob, CREATED_MS), rename];
+            for batch in batches {
+                record(&mut state, batch.iter().map(|index: &usize| rows[*index].clone()).collect(), CREATED_MS);
+            }
+            let fetched_ms = state.file(&name("b"), &path(new_path)).unwrap().fetched_ms;
+            assert_eq!(fetched_ms, (blob == 1).then_some(CREATED_MS), "{from} {batches:?}");
+        }
+    }
 }
 
 #[test]

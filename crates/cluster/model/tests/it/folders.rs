@@ -50,7 +50,7 @@ fn copy(from: &str, to: &str) -> Command {
     }))
 }
 
-fn relocate(account: &str, from: &str, to: &str) -> Command {
+pub(crate) fn relocate(account: &str, from: &str, to: &str) -> Command {
     let from = path(from);
     let to = path(to);
     Command::Files(MoveEntry(MoveEntry {
