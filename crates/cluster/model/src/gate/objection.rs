@@ -225,10 +225,16 @@ impl Objection {
             Self::Unjudged => format!(
                 "{path} has failed before its guard: if this step pays it, an earlier or altered copy may be paid too"
             ),
-            Self::LateTwin { file } => format!(
-                "{path} has the contents of transfer {file}, which was restored from the old cluster: \
-                 reject it if it is a repetition, and that transfer or an earlier repetition was or will be delivered"
-            ),
+            Self::LateTwin { file } => match crate::recovery::successor_of(passage.state, *file) {
+                Some(again) => format!(
+                    "{path} has the contents of transfer {again}, and of transfer {file} from the old cluster: \
+                     reject it if it is a repetition, and either of them was or will be delivered"
+                ),
+                None => format!(
+                    "{path} has the contents of transfer {file}, which was restored from the old cluster: \
+                     reject it if it is a repetition, and that transfer or an earlier repetition was or will be delivered"
+                ),
+            },
             Self::Listed { .. } => format!("{path} was released for other destinations"),
             Self::LateQuarantine => format!("{path} comes from a file that the old cluster has quarantined"),
             Self::UnknownVersion => format!("{path} has waited so long that it might replace a later version"),

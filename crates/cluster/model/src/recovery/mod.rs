@@ -74,7 +74,9 @@ pub use promotion::{
     reason_for_holding,
 };
 pub use rejection::RecoveryRejection;
-pub(crate) use repeated_uploads::{note_rejected_repetition, note_released_repetition, note_repeated_upload};
+pub(crate) use repeated_uploads::{
+    note_rejected_repetition, note_released_repetition, note_repeated_upload, successor_of,
+};
 pub use report::{Consequence, Effect, RecoveryReport, Way, latest_report};
 pub use restore_point::restore_gaps_ms;
 pub use restored::NewHome;

@@ -2,7 +2,7 @@
 //!
 //! Each restored upload stands for one released repetition, so a partner who always sends the same bytes is not held again and again.
 
-use super::late_files::{LateChange, LateEffect, LateKey, LateRecord};
+use super::late_files::{LateChange, LateEffect, LateKey, LateRecord, LateRemark};
 use crate::files::{Arrival, WayIn};
 use crate::formats::Feature;
 use crate::ids::{BlobId, TransferId};
@@ -22,9 +22,20 @@ fn is_current(state: &State, record: &LateRecord) -> bool {
     state.header.clock_ms < record.source.saturating_add(REMEMBERED_MS)
 }
 
-fn remember(state: &mut State, key: LateKey) {
-    let record = LateRecord { source: state.header.clock_ms, placed: 0, removed: 0, remarks: Vec::new() };
+fn remember(state: &mut State, key: LateKey, successor: Option<TransferId>) {
+    let remarks = successor.map(LateRemark::SentAgain).into_iter().collect();
+    let record = LateRecord { source: state.header.clock_ms, placed: 0, removed: 0, remarks };
     state.recovery.late.restored.insert(key, record);
+}
+
+fn sent_again(remarks: &[LateRemark]) -> Option<TransferId> {
+    remarks.iter().find_map(|one| if let LateRemark::SentAgain(id) = one { Some(*id) } else { None })
+}
+
+/// The transfer as which the partner had repeated `late` before its restore. That one is delivered in its place.
+pub(crate) fn successor_of(state: &State, late: TransferId) -> Option<TransferId> {
+    let keys = [Some(LateKey::Transfer(late)), state.transfer(late).and_then(|row| repeatable_key(state, row))];
+    keys.iter().flatten().find_map(|key| sent_again(&state.recovery.late.restored.get(key)?.remarks))
 }
 
 /// Call this before the change's effects. `last_shared` is the newest transfer that both sites had.
@@ -34,7 +45,7 @@ pub(super) fn remember_uploads(state: &mut State, change: &LateChange, last_shar
         let row = &transfer.row;
         let is_late = row.id > last_shared || state.transfer(row.id).is_some_and(|own| is_temporary(state, &own.path));
         if let Some(key) = repeatable_key(state, row).filter(|_| is_late) {
-            remember(state, key);
+            remember(state, key, sent_again(&change.remarks));
         }
     }
 }
@@ -43,7 +54,7 @@ pub(super) fn remember_uploads(state: &mut State, change: &LateChange, last_shar
 pub(super) fn remember_unavailable_upload(state: &mut State, contents: BlobId) {
     let row = state.transfers.by_blob().get(&contents).and_then(|id| state.transfer(*id));
     if let Some(key) = row.and_then(|row| repeatable_key(state, row)) {
-        remember(state, key);
+        remember(state, key, None);
     }
 }
 
@@ -81,7 +92,7 @@ pub(crate) fn note_released_repetition(state: &mut State, file: TransferId, late
 /// Expects another repetition of `late`, because the sender of a rejected file is likely to try again.
 pub(crate) fn note_rejected_repetition(state: &mut State, file: TransferId, late: TransferId) {
     if let Some(digest) = state.transfer(file).map(|row| row_digest(&row.account, &row.sha256)) {
-        remember(state, LateKey::Repeatable(digest, late));
+        remember(state, LateKey::Repeatable(digest, late), successor_of(state, late));
     }
 }
 

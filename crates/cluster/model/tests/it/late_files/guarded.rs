@@ -143,10 +143,17 @@ fn a_late_upload_that_was_repeated_before_the_restore_is_held_after_it() {
     let mut sites = Sites::parting_at(sending_to_bank(), &[]);
     upload(&mut sites.old, "a", "wages", 2, 2);
     upload(&mut sites.new, "a", "wages", 3, 2);
-    assert!(matches!(sites.restore().remarks[..], [(_, LateRemark::SentAgain(_)), ..]));
+    let [(_, LateRemark::SentAgain(successor)), ..] = sites.restore().remarks[..] else { panic!("no successor") };
 
-    upload(&mut sites.new, "a", "wages", 4, 2);
-    assert!(holds_newest_run(&sites.new));
+    let state = &mut sites.new;
+    let node = state.servers()[0].0;
+    let repeated = claimed(state, node, 1)[0];
+    ended(state, repeated, WorkEnd::Done);
+    upload(state, "a", "wages", 4, 2);
+    let event = claimed(state, node, 1)[0];
+    change(state, event, RunChange::AskGate { now_ms: CREATED_MS });
+    let reason = &state.runs.hold(event).unwrap().reason;
+    assert!(reason.contains(&format!("the contents of transfer {successor}, and of")), "{reason}");
 }
 
 #[test]
