@@ -1,11 +1,41 @@
 //! The credentials that an administrator has issued to others. They end with the right to issue them.
 
+use serde::{Deserialize, Serialize};
+
 use crate::approvals::{approvers, co_makers, keeps_password_authors};
 use crate::author::Author;
+use crate::names::LoginName;
 use crate::{
-    AccountName, Administrator, AdministratorRole, Feature, Outcome, Password, PasswordsFromLeaver, Rejection, State,
-    grants, members,
+    AccountName, Administrator, AdministratorRole, Feature, GrantId, Outcome, Password, PasswordsFromLeaver, Rejection,
+    State, grants, members,
 };
+
+/// The number of links that a message names.
+const NAMED_LINKS_MAX: usize = 20;
+
+/// An administrator's links and join tokens that have ended with a colleague's departure.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct EndedIssues {
+    pub(crate) leavers: Vec<String>,
+    named_links: Vec<GrantId>,
+    links: usize,
+    join_tokens: usize,
+}
+
+impl EndedIssues {
+    pub(crate) fn remedy(&self, owner: &AccountName) -> String {
+        let mut ended: Vec<_> = self.named_links.iter().map(|id| format!("link {id}")).collect();
+        let more = self.links.saturating_sub(ended.len());
+        ended.extend((more > 0).then(|| format!("{more} more in 'flotilla link list'")));
+        ended.extend((self.join_tokens > 0).then(|| "all join tokens".to_owned()));
+        format!(
+            "{owner} has to make these again if they are needed, because they end with {}, who may have made them: {}",
+            self.leavers.join(" and "),
+            ended.join(", ")
+        )
+    }
+}
 
 /// Changes or removes an administrator, and ends the passwords, invitations, links and join tokens that they could no longer issue.
 pub(super) fn ending_issued(
@@ -55,11 +85,30 @@ fn end_issued_by_leavers(state: &mut State) {
     if !keeps_password_authors(state) && !grants::refuses_left_credentials(state) {
         return;
     }
-    let has_leaver = |row: &&Administrator| row.sharing.co_issuers.iter().any(|other| other.has_left(state, None));
-    let names: Vec<_> = state.administrators.values().filter(has_leaver).map(|row| row.name.clone()).collect();
-    for name in &names {
-        end_links_and_join_tokens(state, name);
+    let all: Vec<_> = state.administrators.values().filter_map(|row| issues_of_leavers(state, row)).collect();
+    for (name, ended) in all {
+        end_links_and_join_tokens(state, &name);
+        if ended.links + ended.join_tokens > 0 {
+            // Nobody reads the answer to a provider's change.
+            let owner = grants::administrator_address(state, name.as_str());
+            let body = format!("A colleague has left.\nNext step: {}.", ended.remedy(&name));
+            grants::mail_staff(state, owner.as_slice(), "An administrator's links or join tokens have ended", &body);
+            state.administrators.rows.update(&name, |row| row.sharing.ended_issues = Some(ended));
+        }
     }
+}
+
+fn issues_of_leavers(state: &State, row: &Administrator) -> Option<(AccountName, EndedIssues)> {
+    let leavers = row.sharing.co_issuers.iter().filter(|other| other.has_left(state, None));
+    let leavers: Vec<_> = leavers.map(|other| other.name.clone()).collect();
+    if leavers.is_empty() {
+        return None;
+    }
+    let mut named_links = grants::links_of(state, &LoginName::Administrator(row.name.clone()));
+    let links = named_links.len();
+    named_links.truncate(NAMED_LINKS_MAX);
+    let join_tokens = members::usable_join_tokens(state).filter(|(_, token)| token.created_by == row.name.as_str());
+    Some((row.name.clone(), EndedIssues { leavers, named_links, links, join_tokens: join_tokens.count() }))
 }
 
 pub(crate) fn end_links_and_join_tokens(state: &mut State, name: &AccountName) {

@@ -68,6 +68,9 @@ pub(crate) struct Sharing {
     /// The other people behind the credentials with which this administrator's links and join tokens were made.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) co_issuers: Vec<CredentialMaker>,
+    /// The links and join tokens that have last ended because one of those people has left.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) ended_issues: Option<crate::administrators::EndedIssues>,
 }
 
 /// A password that somebody else has set. It stays after the owner has replaced it, so that nobody can return to it.

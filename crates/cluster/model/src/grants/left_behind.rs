@@ -239,6 +239,8 @@ pub fn remedies_after(state: &State, leaver: &str) -> Vec<String> {
                 "replace these credentials of {name}, which are refused because {leaver} may hold them: {names}"
             ));
         }
+        let ended = row.sharing.ended_issues.iter().filter(|ended| ended.leavers.iter().any(|one| one == leaver));
+        remedies.extend(ended.map(|ended| ended.remedy(name)));
     }
 
     if administrator_named(state, leaver).is_none()

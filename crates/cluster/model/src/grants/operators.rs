@@ -30,13 +30,18 @@ pub fn expiry_addresses(state: &State) -> Vec<&str> {
     if own.is_empty() { operator_addresses(state) } else { own }
 }
 
-/// Mails the operators and `others` about a change of access, which a full queue must not prevent. Each subject has its own limit.
+/// Mails the operators and `others` about a change of access.
 pub(crate) fn mail_staff(state: &mut State, others: &[String], subject: &str, body: &str) {
-    let list = format!("{},{}", operator_addresses(state).join(","), others.join(","));
     let body = format!("{body}\n\nThe audit log has all such changes, including those beyond the limit on mails.\n");
+    mail_operators(state, others, subject, &body);
+}
+
+/// Mails the operators and `others` about something that a full queue must not prevent. Each subject has its own limit.
+pub(crate) fn mail_operators(state: &mut State, others: &[String], subject: &str, body: &str) {
+    let list = format!("{},{}", operator_addresses(state).join(","), others.join(","));
     for address in distinct_addresses(&list) {
         let limit = MailLimit::of_recipient(state, subject, address);
-        if limit.check(state).is_ok() && send_text(state, address, subject, &body).is_ok() {
+        if limit.check(state).is_ok() && send_text(state, address, subject, body).is_ok() {
             limit.count(state);
         }
     }

@@ -137,7 +137,7 @@ pub(super) fn names_in_words(all: &[impl ToString]) -> Option<String> {
 }
 
 /// The links that the owner has made, and that have not ended.
-pub(super) fn links_of(state: &State, owner: &LoginName) -> Vec<GrantId> {
+pub(crate) fn links_of(state: &State, owner: &LoginName) -> Vec<GrantId> {
     let is_own = |grant: &Grant| match (grant.link().map(|link| &link.maker), owner) {
         (Some(LinkMaker::Login { name, .. }), LoginName::Partner(own))
         | (Some(LinkMaker::Administrator { name, .. }), LoginName::Administrator(own)) => {

@@ -2,6 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `co_issuers` | the grants and requests that a colleague has made with a credential from a leaver |
 //! | `codes` | the mailed codes and the sessions of links |
 //! | `credential_changes` | what a changed credential or contact ends, and who is told |
 //! | `invitations` | the use, approval and end of invitations |
@@ -9,6 +10,7 @@
 //! | `mail` | the cluster's own mail and its limits |
 //! | `resets` | password resets |
 
+mod co_issuers;
 mod codes;
 mod credential_changes;
 mod invitations;
