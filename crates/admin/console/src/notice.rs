@@ -7,12 +7,16 @@ use flotilla_model::grants::{
 use flotilla_model::reviews::LoginName;
 use flotilla_model::{AccountName, LaneName, NodeId, State};
 
+/// The number of leavers whose remedies one notice shows.
+pub(super) const SUBJECTS_MAX: usize = 10;
+
 /// The notices, keyed by the value of `?done=`.
 const NOTICES: &[(&str, &str)] = &[
     ("account-removed", "The account was removed."),
     ("account-saved", "The account was saved."),
     ("integration-saved", "The integration was saved. Test it now."),
     ("integration-removed", "The integration was removed."),
+    ("provider-removed", "The integration was removed. Its administrators can no longer log in."),
     ("site-saved", "The site was saved. Test it now."),
     ("site-paused", "Files wait until you resume."),
     ("site-resumed", "The pause has ended."),
@@ -133,11 +137,20 @@ pub(super) fn text(name: &str, state: &State, cluster: &ClusterStatus) -> Option
 /// The notice about a new password or a leaver, with the credentials that stay valid. Anybody can type the address, so only a reader who
 /// could have made the change gets the list.
 pub(super) fn with_kept(name: &str, state: &State, reader: &str) -> Option<String> {
-    let (name, subject) = name.split_once(':')?;
+    let (name, subjects) = name.split_once(':')?;
+    let remarks = subjects.split(',').take(SUBJECTS_MAX).map(|subject| kept_remark(name, subject, state, reader));
+    let mut remarks = remarks.collect::<Option<String>>()?;
+    if subjects.split(',').count() > SUBJECTS_MAX {
+        remarks.push_str(" More administrators have left: the access review lists the credentials that they have set.");
+    }
+    Some(format!("{}{remarks}", fixed(name)?))
+}
+
+fn kept_remark(name: &str, subject: &str, state: &State, reader: &str) -> Option<String> {
     let subject = AccountName::parse(subject).ok()?;
     let is_partner = matches!(name, "account-saved" | "login-saved");
     let may_read = administers(state, reader, is_partner.then_some(state.partners.account_of(&subject)));
-    let is_leaver = matches!(name, "administrator-disabled" | "administrator-removed");
+    let is_leaver = matches!(name, "administrator-disabled" | "administrator-removed" | "provider-removed");
     let has_remedies = is_leaver || name == "administrator-saved";
     let remedies = if has_remedies && may_read { remedies_after(state, subject.as_str()) } else { Vec::new() };
     let kept = match name {
@@ -149,7 +162,7 @@ pub(super) fn with_kept(name: &str, state: &State, reader: &str) -> Option<Strin
     };
     let remark = kept.filter(|_| may_read).map(|kept| format!(" But {kept}.")).unwrap_or_default();
     let next = if remedies.is_empty() { String::new() } else { format!(" Next steps: {}.", remedies.join("; ")) };
-    Some(format!("{}{remark}{next}", fixed(name)?))
+    Some(format!("{remark}{next}"))
 }
 
 fn fixed(name: &str) -> Option<&'static str> {

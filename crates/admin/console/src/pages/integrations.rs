@@ -307,5 +307,12 @@ async fn remove(Form { visitor, fields: Nothing {} }: Form<Nothing>, name: web::
         _ => "/console/integrations?done=integration-removed",
     };
     integrations::remove(visitor.admin.clone(), guard, name, IfMatch(None)).await?;
+
+    // One further name shows the notice that its list is incomplete.
+    let leavers = flotilla_model::grants::leavers_between(&state, &visitor.admin.view().state);
+    if !leavers.is_empty() {
+        let named = &leavers[..leavers.len().min(crate::notice::SUBJECTS_MAX + 1)];
+        return Ok(see_other(&format!("/console/integrations?done=provider-removed:{}", named.join(","))));
+    }
     Ok(see_other(next))
 }

@@ -288,12 +288,9 @@ pub async fn remove(
 
     // A directory or provider takes its administrators with it.
     let state = admin.view().state;
-    let is_staff = |state: &State, name: &str| grants::administers(state, name, None);
-    for name in former.administrators.values().map(|row| row.name.as_str()) {
-        if is_staff(&former, name) && !is_staff(&state, name) {
-            response.still_valid.extend(grants::left_by(&state, name));
-            response.remedies.extend(grants::remedies_after(&state, name));
-        }
+    for name in grants::leavers_between(&former, &state) {
+        response.still_valid.extend(grants::left_by(&state, &name));
+        response.remedies.extend(grants::remedies_after(&state, &name));
     }
     Ok(response)
 }

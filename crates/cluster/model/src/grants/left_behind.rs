@@ -217,6 +217,12 @@ pub fn dormant_makers(state: &State) -> Vec<String> {
     dormant.map(|row| row.name.to_string()).filter(has_set_any).collect()
 }
 
+/// The administrators who have lost their role in one change, such as the removal of their provider.
+pub fn leavers_between(former: &State, state: &State) -> Vec<String> {
+    let names = former.administrators.values().map(|row| row.name.to_string());
+    names.filter(|name| administers(former, name, None) && !administers(state, name, None)).collect()
+}
+
 /// The logins that a leaver's credentials close, and the commands that replace those credentials.
 pub fn remedies_after(state: &State, leaver: &str) -> Vec<String> {
     let has = |all: &[LeftCredential], kind: OwnedKind| {
