@@ -70,7 +70,7 @@ pub(crate) fn end(state: &mut State, id: GrantId, reason: GrantEnd) {
     if grant.is_suspended() {
         super::suspension::note_end(state, &grant, reason);
     }
-    release_holdings(state, id, &grant);
+    release_holdings(state, id, &grant, reason);
 }
 
 /// Ends a grant, and removes its row.

@@ -73,10 +73,15 @@ impl Grant {
 }
 
 /// Releases whatever a grant holds. Called exactly once, when the grant ends.
-pub(super) fn release_holdings(state: &mut State, id: GrantId, grant: &Grant) {
+pub(super) fn release_holdings(state: &mut State, id: GrantId, grant: &Grant, reason: super::GrantEnd) {
     match &grant.purpose {
         GrantPurpose::Invitation(_) => drop_test_file(state, id),
         GrantPurpose::Reset { .. } => {}
-        GrantPurpose::Link(link) => crate::links::release_holdings(state, link),
+        GrantPurpose::Link(link) => {
+            crate::links::release_holdings(state, link);
+            if reason == super::GrantEnd::Expired {
+                crate::links::report_unused(state, id, grant);
+            }
+        }
     }
 }

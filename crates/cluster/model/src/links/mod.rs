@@ -9,10 +9,12 @@
 //! | `uses` | the count of a link's uses, and its last one |
 //! | `downloads` | the record of downloads, including resumed ones |
 //! | `uploads` | the files that answer a request, and the routes that take them |
+//! | `expiry` | the mail about the link of a `share` step that nobody has used |
 //! | `withdrawal` | the links of a run that is held or fails after its `share` step |
 
 mod access;
 mod downloads;
+mod expiry;
 mod link;
 mod making;
 mod refusal;
@@ -23,6 +25,7 @@ mod withdrawal;
 pub use crate::partners::LinkPolicy;
 pub use access::{check_download, check_open, check_upload, is_enabled, may_make, obstacle};
 pub(crate) use downloads::{is_by_third_party, note_download};
+pub(crate) use expiry::report_unused;
 pub use link::{FileRequest, Link, LinkMaker, LinkSubject, LinkedFile};
 pub use making::{LinkTerms, NewLink, NewLinkSubject, lifetime_max_ms, upload_bytes_max};
 pub(crate) use making::{add_link, release_holdings, share_files};

@@ -1,0 +1,29 @@
+//! Reports the link of a `share` step that expires before its files were downloaded. Its run has ended long before, so nothing else would.
+
+use super::link::LinkMaker;
+use crate::grants::{self, Grant};
+use crate::{Feature, GrantId, State};
+
+/// Call this after the link has released its contents.
+pub(crate) fn report_unused(state: &mut State, id: GrantId, grant: &Grant) {
+    let Some(link) = grant.link().filter(|link| matches!(link.maker, LinkMaker::Run(_))) else { return };
+    let mut lines = Vec::new();
+    for file in link.files().iter().filter(|one| one.downloads == 0).map(|one| &one.file) {
+        let is_stored = state.has_live_contents(file.blob) || state.archive.received(file.transfer).is_some();
+        let remedy = if is_stored { "" } else { ", which may no longer be stored: ask its sender for it" };
+        lines.push(format!("- {}, number {}{remedy}", file.path, file.transfer));
+    }
+    if lines.is_empty() || !state.formats().has(Feature::BalancedDays) {
+        return;
+    }
+
+    let body = format!(
+        "Link {id} has expired, and {} has not downloaded these files of {}:\n\n{}\n\n\
+         To make a new link, run 'flotilla transfer resubmit' with a file's number.\n\
+         'flotilla link list' has all links of the last 30 days, including those beyond the limit on mails.\n",
+        grant.recipient,
+        grant.account,
+        lines.join("\n")
+    );
+    grants::mail_operators(state, &[], "A shared file was not downloaded", &body);
+}
