@@ -54,7 +54,7 @@ pub(super) async fn run(arguments: ResubmitArguments, format: Format) -> Result<
     if let Some(plan) = &shown {
         warnings(plan).iter().for_each(|line| remark(line));
         confirm(&printable(&match &plan.destination {
-            Some(destination) => format!("Send {} to {destination} again?", files(plan)),
+            Some(destination) => format!("Send the contents of {} to {destination} again?", files(plan)),
             None => format!("Run all steps again for {} of {}?", files(plan), plan.account),
         }))?;
     }
@@ -76,7 +76,8 @@ pub(super) async fn run(arguments: ResubmitArguments, format: Format) -> Result<
     }
     answer(format, &done, |done| match &done.resubmission.destination {
         Some(destination) => {
-            format!("event {} {verb} {} to {destination} again", done.event, files(&done.resubmission))
+            // A data set `(+1)` arrives under another name than last time.
+            format!("event {} {verb} the contents of {} to {destination} again", done.event, files(&done.resubmission))
         }
         None => format!("transfer {id} resubmitted as event {}", done.event),
     })
