@@ -6,12 +6,14 @@
 //! | `columns` | the column that is compared, and its meaning |
 //! | `findings` | the differences |
 //! | `proof` | the unknown outcomes that the list settles |
+//! | `row_status` | the cells that may contradict an arrival |
 //! | `text` | the output for a terminal |
 
 mod columns;
 mod findings;
 mod list;
 mod proof;
+mod row_status;
 #[cfg(test)]
 mod tests;
 mod text;

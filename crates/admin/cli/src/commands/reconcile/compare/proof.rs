@@ -7,42 +7,16 @@ use flotilla_api::{DeliveredFile, DeliveredFiles};
 
 use super::columns::is_id;
 use super::findings::{ListFinding, ListFindingKind};
-use super::list::{ListedRow, ReceiverList};
-
-/// The beginnings of cells by which a receiver lists a file that it does not have.
-const DENIALS: &[&str] = &[
-    "no",
-    "not",
-    "false",
-    "missing",
-    "failed",
-    "error",
-    "rejected",
-    "rjct",
-    "refused",
-    "denied",
-    "declined",
-    "invalid",
-    "nok",
-    "nak",
-    "nack",
-    "ko",
-    "incomplete",
-    "expected",
-    "nein",
-    "nicht",
-    "fehlt",
-    "fehler",
-    "abgelehnt",
-    "non",
-];
+use super::list::ReceiverList;
+use super::row_status::RowJudge;
 
 /// Marks the proven arrivals, and gives the other listed unknown outcomes their reason.
 pub(super) fn weigh(findings: &mut [ListFinding<'_>], sent: &DeliveredFiles, list: &ReceiverList<'_>) {
     let repeats_rows = findings.iter().any(|one| !one.entry.is_empty() && one.rows.len() > one.files.len().max(1));
+    let judge = RowJudge::of(sent, list);
     for finding in findings.iter_mut().filter(|one| one.kind == ListFindingKind::UnknownNotProven) {
         let is_uncountable = repeats_rows && finding.files.len() > 1;
-        finding.reason = objection(finding, sent, list)
+        finding.reason = objection(finding, sent, list, &judge)
             .or(is_uncountable.then_some("the list also repeats other files, so its counts prove nothing"));
         if finding.reason.is_none() {
             finding.kind = ListFindingKind::UnknownArrived;
@@ -50,15 +24,22 @@ pub(super) fn weigh(findings: &mut [ListFinding<'_>], sent: &DeliveredFiles, lis
     }
 }
 
-fn objection(finding: &ListFinding<'_>, sent: &DeliveredFiles, list: &ReceiverList<'_>) -> Option<&'static str> {
+fn objection(
+    finding: &ListFinding<'_>,
+    sent: &DeliveredFiles,
+    list: &ReceiverList<'_>,
+    judge: &RowJudge<'_>,
+) -> Option<&'static str> {
     let key = list.column.key.as_str();
     let unknown = || finding.files.iter().filter_map(|file| file.unknown.as_ref());
     if finding.rows.len() < finding.files.len() {
         Some("several files have this entry, and the list does not tell which of them has arrived")
     } else if unknown().any(|one| one.ambiguous_keys.contains(key)) {
         Some("the row may stand for a delivery outside this comparison, such as one of another day")
-    } else if finding.rows.iter().any(|row| denies_arrival(row, list.column.index)) {
-        Some("another cell of the row may mean that the receiver has not accepted the file")
+    } else if finding.rows.iter().any(|row| judge.may_deny_arrival(row, &finding.files)) {
+        Some(
+            "another cell of the row may mean that the receiver has not accepted the file: read it, and answer yourself",
+        )
     } else if key == DeliveredFile::CHECKSUM {
         None
     } else if key != DeliveredFile::NAME && !is_id(key) {
@@ -72,14 +53,6 @@ fn objection(finding: &ListFinding<'_>, sent: &DeliveredFiles, list: &ReceiverLi
     } else {
         None
     }
-}
-
-/// The compared cell does not count, because a name such as `error-log.xml` says nothing about its arrival.
-fn denies_arrival(row: &ListedRow, compared: usize) -> bool {
-    let others = row.cells.iter().enumerate().filter(|(index, _)| *index != compared);
-    let mut first_words =
-        others.filter_map(|(_, cell)| cell.split(|one: char| !one.is_alphanumeric()).find(|word| !word.is_empty()));
-    first_words.any(|word| DENIALS.contains(&word.to_lowercase().as_str()))
 }
 
 /// An event qualifies if every file that its answer would settle is proven, with all its entries.

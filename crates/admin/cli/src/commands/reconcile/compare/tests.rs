@@ -147,6 +147,26 @@ fn a_row_proves_an_arrival_only_if_it_can_stand_for_nothing_else() {
 }
 
 #[test]
+fn a_row_with_an_unexplained_word_or_code_proves_nothing() {
+    let files = [file(1, "a.xml", "A1"), unknown(2, "error.xml", "B1")];
+    for (heading, confirmed, in_doubt, is_proven) in [
+        ("Note", "ok", "geweigerd", false),
+        ("Note", "ok", "received but unreadable", false),
+        ("Note", "rejected", "rejected", false),
+        ("Note", "ontvangen", "ontvangen", true),
+        ("Note", "", "Received", true),
+        ("Return code", "0", "8", false),
+        ("Return code", "0", "0", true),
+        ("Size", "0", "8 KB", true),
+        ("Time", "", "4 Jan 2027 09:14 CET", true),
+        ("Stored as", "", "/pool/error.xml", true),
+    ] {
+        let list = format!("Id;{heading}\nA1;{confirmed}\nB1;{in_doubt}");
+        assert_eq!(compare(&files, &list).unwrap()["proven_events"] == json!([2]), is_proven, "{list}");
+    }
+}
+
+#[test]
 fn a_partial_file_and_a_name_of_another_day_need_checksums() {
     let mut files = [unknown(1, "a", "A1"), unknown(2, "b", "B1")];
     files[0].unknown.as_mut().unwrap().may_be_partial = true;

@@ -1,0 +1,81 @@
+//! Judges the other cells of a row. Receivers word a refusal as they like, so a word is harmless only if something explains it.
+
+use std::collections::BTreeSet;
+
+use flotilla_api::{DeliveredFile, DeliveredFiles};
+
+use super::list::{ListedRow, ReceiverList};
+
+/// The first words of a refusal. They count even if the row of a confirmed delivery has them.
+const DENIALS: &str = "no not false missing failed error rejected rjct refused denied declined invalid nok nak nack ko \
+                       incomplete expected nein nicht fehlt fehler abgelehnt non";
+const CONFIRMATIONS: &str = "ok yes true ack received accepted arrived complete completed processed booked success \
+                             successful successfully done accp acsc acsp actc rcvd ja empfangen erhalten eingegangen \
+                             angenommen verarbeitet oui reçu accepté traité";
+/// The words of times, sizes and amounts.
+const UNITS: &str = "am pm at on utc gmt cet cest est edt uhr mon tue wed thu fri sat sun jan feb mar apr may jun jul aug \
+                     sep oct nov dec january february march april june july august september october november december \
+                     b bytes kb mb gb kib mib gib eur usd gbp chf";
+/// In a column with one of these words in its heading, numbers are codes.
+const STATUS_HEADINGS: &str = "status state result outcome code rc error reason ergebnis fehler statut état résultat";
+
+pub(super) struct RowJudge<'a> {
+    compared: usize,
+    destination: &'a str,
+    status_columns: BTreeSet<usize>,
+    /// The words in the rows of confirmed deliveries, with their columns.
+    of_arrivals: BTreeSet<(usize, String)>,
+}
+
+impl<'a> RowJudge<'a> {
+    pub(super) fn of(sent: &'a DeliveredFiles, list: &ReceiverList<'_>) -> Self {
+        let entries_of = |is_unknown: bool| -> BTreeSet<String> {
+            let files = sent.files.iter().filter(|file| file.unknown.is_some() == is_unknown);
+            files.flat_map(|file| file.entries(&list.column.key)).collect()
+        };
+        let confirmed = &entries_of(false) - &entries_of(true);
+        let confirmed_rows = confirmed.iter().filter_map(|entry| list.entries.get(entry)).flatten();
+        let headings = list.left_out.iter().flat_map(|row| words_by_column(row));
+        Self {
+            compared: list.column.index,
+            destination: &sent.destination,
+            status_columns: headings.filter(|(_, word)| has(STATUS_HEADINGS, word)).map(|(index, _)| index).collect(),
+            of_arrivals: confirmed_rows.flat_map(|row| words_by_column(row)).collect(),
+        }
+    }
+
+    /// A name such as `error-log.xml` says nothing about its arrival, so the cells that identify the file do not count.
+    pub(super) fn may_deny_arrival(&self, row: &ListedRow, files: &[&DeliveredFile]) -> bool {
+        let names: BTreeSet<_> = files.iter().flat_map(|file| file.entries(DeliveredFile::NAME)).collect();
+        let values = files.iter().flat_map(|file| &file.values).map(|value| value.text.as_str());
+        let own = files.iter().map(|file| file.path.as_str()).chain(values).chain([self.destination]);
+        let own_words: BTreeSet<_> = own.flat_map(words).collect();
+
+        let mut others = row.cells.iter().enumerate().filter(|(index, cell)| {
+            *index != self.compared && !names.contains(&DeliveredFile::normal_form(DeliveredFile::NAME, cell))
+        });
+        others.any(|(index, cell)| {
+            words(cell).next().is_some_and(|first| has(DENIALS, &first))
+                || words(cell).any(|word| !self.is_harmless(index, word, &own_words))
+        })
+    }
+
+    fn is_harmless(&self, column: usize, word: String, own_words: &BTreeSet<String>) -> bool {
+        let is_fact = word.contains(|one: char| one.is_ascii_digit()) || has(UNITS, &word) || own_words.contains(&word);
+        (is_fact && !self.status_columns.contains(&column))
+            || has(CONFIRMATIONS, &word)
+            || self.of_arrivals.contains(&(column, word))
+    }
+}
+
+fn has(list: &str, word: &str) -> bool {
+    list.split(' ').any(|known| known == word)
+}
+
+fn words(cell: &str) -> impl Iterator<Item = String> {
+    cell.split(|one: char| !one.is_alphanumeric()).filter(|word| !word.is_empty()).map(str::to_lowercase)
+}
+
+fn words_by_column(row: &ListedRow) -> impl Iterator<Item = (usize, String)> {
+    row.cells.iter().enumerate().flat_map(|(index, cell)| words(cell).map(move |word| (index, word)))
+}
