@@ -360,7 +360,7 @@ fn shared_and_deleted() -> (State, GrantId, TransferId) {
 fn the_operators_learn_of_a_shared_file_that_nobody_has_downloaded() {
     for is_revoked in [false, true] {
         let (mut state, id, transfer) = shared_and_deleted();
-        apply(&mut state, [set_text(parameter_names::MAIL_OPERATORS, "ops@example.org")]);
+        apply(&mut state, [crate::grants::set_text(parameter_names::MAIL_OPERATORS, "ops@example.org")]);
         apply(&mut state, is_revoked.then(|| RevokeGrant { id }.into()));
         passes(&mut state, DAY_MS);
         let sent: Vec<_> = mails(&state).into_iter().filter(|mail| mail.to == "ops@example.org").collect();

@@ -117,7 +117,7 @@ fn removal(who: &str) -> Command {
 }
 
 /// A cluster whose only administrator, ada, has added bob and cy.
-pub(super) fn team(is_strict: bool) -> State {
+fn team(is_strict: bool) -> State {
     let mut state = cluster();
     let former: Vec<_> = state.administrators.values().map(|row| row.name.to_string()).collect();
     let change = ParameterChange {
@@ -338,7 +338,7 @@ fn a_removal_names_the_leavers_mail_entry_and_the_recipients_of_links() {
     assert!(left.contains("recipient own@example.org") && !left.contains("{partner"), "{left}");
 }
 
-pub(super) fn password_of_a() -> Command {
+fn password_of_a() -> Command {
     let password = Some(Password::Hash("given".to_owned()));
     Command::Partners(PutAccount(PutAccount { password, ..PutAccount::new(name("a"), CREATED_MS) }))
 }

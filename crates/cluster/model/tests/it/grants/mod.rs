@@ -49,7 +49,7 @@ pub(crate) fn hash(number: u8) -> Sha256 {
     Sha256([number; 32])
 }
 
-fn set_text(parameter: &str, value: &str) -> Command {
+pub(crate) fn set_text(parameter: &str, value: &str) -> Command {
     let change = ParameterChange {
         name: parameter.to_owned(),
         node: None,
