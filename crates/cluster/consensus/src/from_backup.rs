@@ -51,3 +51,17 @@ pub fn begin_with_state(
     // Without this record, the node would mistake the directory for a copy.
     Ok(restored::record(disk.as_ref(), &ProgressMark::default())?)
 }
+
+/// Changes the state from [`begin_with_state`] in one step. Does nothing once the node has run, because other nodes may then have that
+/// state. This call blocks.
+pub fn amend_first_state(disk: &Arc<dyn Disk>, change: impl FnOnce(&mut State)) -> Result<(), BeginError> {
+    if disk.list()?.iter().any(|name| ProgressMark::frames_in(name).is_some_and(|frames| frames > 0)) {
+        return Ok(());
+    }
+    let (snapshots, found) = SnapshotStore::open(Arc::clone(disk), &PayloadStore::new(Arc::clone(disk)))?;
+    if let Some((meta, mut state)) = found {
+        change(&mut state);
+        snapshots.build(&meta, &state)?;
+    }
+    Ok(())
+}

@@ -67,7 +67,7 @@ pub use config::Config;
 pub use consensus::Consensus;
 pub use contact_times::ContactAges;
 pub use erase::EraseError;
-pub use from_backup::{BeginError, begin_with_state};
+pub use from_backup::{BeginError, amend_first_state, begin_with_state};
 pub use log::{LogError, fuzzing};
 pub use machine::{CHECKPOINT_INTERVAL, Checkpoint};
 pub use membership::MembershipError;

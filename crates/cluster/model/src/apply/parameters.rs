@@ -10,7 +10,7 @@ impl ParameterCommand {
         let was_isolated = state.is_isolated();
         let outcome = set_parameters(state, changes, changed_by, *now_ms)?;
         if was_isolated && !state.is_isolated() {
-            crate::recovery::extend_lost_period(state);
+            crate::recovery::extend_lost_period(state, state.clock_ms());
         }
         if !had_gate && crate::legacy::has_gate(state) {
             crate::gate::begin_adoption(state);

@@ -156,14 +156,13 @@ pub(super) fn note_lost_period(state: &mut State, gap: &Gap) {
     }
 }
 
-/// The original cluster may have worked for as long as its copy was isolated. Waivers stay in force.
-pub(crate) fn extend_lost_period(state: &mut State) {
+/// The original cluster may have worked for as long as its copy was isolated, or was not started. Waivers stay in force.
+pub fn extend_lost_period(state: &mut State, now_ms: u64) {
     let holds_work = crate::parameters::former_clusters(state).last().is_some_and(|former| former.holds_steps);
     let is_extended = holds_work && state.formats().has(crate::formats::Feature::SafeRecovery);
     let Some(period) = lost_period(state).filter(|_| is_extended) else { return };
 
-    let now_ms = state.clock_ms();
-    super::numbers::skip_counters_again(state, period);
+    super::numbers::skip_counters_again(state, period, now_ms);
     write_note(state, LOST_PERIOD, &LostPeriod { continued_ms: period.continued_ms.max(now_ms), ..period });
     if let Some(doubt) = lost_memory(state) {
         write_note(state, GUARDS_DOUBT, &GuardsDoubt { continued_ms: doubt.continued_ms.max(now_ms), ..doubt });

@@ -59,9 +59,11 @@ pub use late_files::{
     LateRecord, LateRemark, LateTables, LateVerdict, OldSiteState, Parting, StageLateContents,
 };
 pub(crate) use late_runs::doubt_selected_copies;
-pub use lost_period::{GuardsDoubt, doubted_senders, guards_doubt, last_skipped_transfer, trust_guards};
+pub use lost_period::{
+    GuardsDoubt, doubted_senders, extend_lost_period, guards_doubt, last_skipped_transfer, trust_guards,
+};
 pub(crate) use lost_period::{
-    LostPeriod, extend_lost_period, lost_memory, lost_memory_of, lost_period, redate_guards_doubt, renew_guards_doubt,
+    LostPeriod, lost_memory, lost_memory_of, lost_period, redate_guards_doubt, renew_guards_doubt,
 };
 pub use numbers::{choose_counter_gap, estimate_counter_gap, highest_counter, usual_counter_gap};
 pub(crate) use pending_steps::doubt_other_steps;

@@ -72,8 +72,8 @@ pub fn estimate_counter_gap(last: u64, highest: Option<u64>, per_day: u64, elaps
 }
 
 /// Skips the numbers that the original cluster may have used since its copy was restored, unless the operator has chosen the gap.
-pub(super) fn skip_counters_again(state: &mut State, period: LostPeriod) {
-    let elapsed_ms = state.clock_ms().saturating_sub(period.continued_ms);
+pub(super) fn skip_counters_again(state: &mut State, period: LostPeriod, now_ms: u64) {
+    let elapsed_ms = now_ms.saturating_sub(period.continued_ms);
     if elapsed_ms <= SHORT_ISOLATION_MS || read_note::<u64>(state, COUNTER_GAP).is_some() {
         return;
     }

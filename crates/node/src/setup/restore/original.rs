@@ -3,11 +3,14 @@
 //! A restored node asks at its first start, so that a restore can be prepared or tested beside the original. This is no fence: a cluster
 //! that is cut off from this host does not answer.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
+use flotilla_clock::now_ms;
+use flotilla_consensus::{BeginError, DirectoryDisk, Disk, amend_first_state};
 use flotilla_mesh::PlainAnswer;
-use flotilla_model::{NodeId, State};
+use flotilla_model::{NodeId, State, recovery};
 use flotilla_pki::{SecretSet, Store};
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
@@ -18,12 +21,16 @@ use crate::succession::{Proofs, ask};
 
 /// Generous, because a primary that is only slow must not count as lost.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+/// A start that follows its restore this closely leaves the lost period as it is, and saves the rewriting of a large state.
+const PROMPT_START_MS: u64 = 60_000;
 const FORMAT_VERSION: u32 = 1;
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct OriginalCluster {
     cluster_id: String,
     members: Vec<(NodeId, String)>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    restored_ms: Option<u64>,
 }
 
 /// The service manager must not repeat this start, because one attempt would meet the original during an election or a restart.
@@ -48,7 +55,7 @@ fn note_file(dir: &DataDir) -> PathBuf {
 impl OriginalCluster {
     pub(in crate::setup) fn of(state: &State) -> Self {
         let members = state.members.values().map(|member| (member.id, member.mesh_address.clone())).collect();
-        Self { cluster_id: format!("{:032x}", state.cluster().id), members }
+        Self { cluster_id: format!("{:032x}", state.cluster().id), members, restored_ms: Some(now_ms()) }
     }
 
     /// Finds a member that has a primary or knows of a promoted reserve, or else an unknown node at a member's address. `dir` may have
@@ -83,15 +90,25 @@ impl OriginalCluster {
         dir.write_versioned(&note_file(dir), FORMAT_VERSION, self)
     }
 
-    /// Refuses the first start of a restored node while the original works.
+    /// Refuses the first start of a restored node while the original works. It may have worked until now, so the lost period ends here.
     pub(crate) async fn check_stopped(dir: &DataDir, pki: &Store) -> anyhow::Result<()> {
         let Some(original) = dir.read_versioned::<Self>(&note_file(dir), FORMAT_VERSION)? else { return Ok(()) };
         let secrets = pki.load_secrets()?;
         if let Some(working) = original.find_working(dir, &secrets).await {
             return Err(working.into());
         }
+        let now_ms = now_ms();
+        if original.restored_ms.is_none_or(|at_ms| now_ms > at_ms.saturating_add(PROMPT_START_MS)) {
+            let log_folder = dir.raft();
+            tokio::task::spawn_blocking(move || extend_lost_period(&log_folder, now_ms)).await??;
+        }
         Ok(dir.remove(&note_file(dir))?)
     }
+}
+
+fn extend_lost_period(log_folder: &Path, now_ms: u64) -> Result<(), BeginError> {
+    let disk: Arc<dyn Disk> = Arc::new(DirectoryDisk::open(log_folder)?);
+    amend_first_state(&disk, |state| recovery::extend_lost_period(state, now_ms))
 }
 
 #[cfg(test)]

@@ -197,6 +197,20 @@ fn the_lost_period_of_a_copy_lasts_until_its_isolation_ends() {
 }
 
 #[test]
+fn the_lost_period_of_a_restore_can_be_extended_without_moving_the_time() {
+    let mut state = cluster(guarded_with(send()));
+    state.runs.continue_counter(&name("a"), "{counter:4}", 7);
+    state.settle(&home(false)).unwrap();
+    let restored_ms = state.clock_ms();
+    let started_ms = restored_ms + 40 * DAY_MS;
+    recovery::extend_lost_period(&mut state, started_ms);
+
+    assert_eq!(recovery::guards_doubt(&state).map(|doubt| doubt.continued_ms), Some(started_ms));
+    assert_eq!(state.runs.counters().get(&(name("a"), "{counter:4}".to_owned())), Some(&1007));
+    assert_eq!(state.clock_ms(), restored_ms);
+}
+
+#[test]
 fn a_late_first_fetch_passes_only_files_that_are_much_newer_than_the_recovery() {
     for (day, may_pass) in [(None, false), (Some(1), false), (Some(39), true)] {
         let mut state = cluster(vec![step(ActionKind::Fetch, r#""deletes":false"#)]);
