@@ -241,9 +241,19 @@ async fn a_restored_node_starts_only_after_its_original_has_stopped() -> Result<
         "{refused:?}"
     );
 
+    // Without its time, the restore counts as an old one.
+    members["restored_ms"].take().as_u64().context("the note has the time of the restore")?;
+    let second = jiff::Timestamp::now().as_second();
+    wait_until("the next second", DEADLINE, async || Ok((jiff::Timestamp::now().as_second() > second).then_some(())))
+        .await?;
+    std::fs::write(&note, members.to_string())?;
     original.cluster.nodes[0].kill()?;
     copy.cluster.start_node(0)?;
     copy.cluster.wait_ready(0).await?;
     ensure!(!note.exists());
+    let shown = String::from_utf8(flotilla(&["doctor", "--json", "--config", &config])?.stdout)?;
+    let continued =
+        shown.split_once("restore at ").and_then(|(_, rest)| rest.split_once(',')).context(shown.clone())?.0;
+    ensure!(continued.parse::<jiff::Timestamp>()?.as_second() > second, "the lost period ends at {continued}");
     Ok(())
 }

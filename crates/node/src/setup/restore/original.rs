@@ -8,7 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_clock::now_ms;
-use flotilla_consensus::{BeginError, DirectoryDisk, Disk, amend_first_state};
+use flotilla_consensus::disk::{DirectoryDisk, Disk};
+use flotilla_consensus::{BeginError, amend_first_state};
 use flotilla_mesh::PlainAnswer;
 use flotilla_model::{NodeId, State, recovery};
 use flotilla_pki::{SecretSet, Store};
