@@ -182,15 +182,16 @@ pub(super) fn doubt_files(recovery: &mut Recovery, files: &BTreeSet<TransferId>)
 
 /// Makes a run's deliveries wait for an operator if it has selected an unguarded copy of a file that the old site may have delivered.
 pub(crate) fn doubt_selected_copies(state: &mut State, event: &EventRecord, step: u32, files: &[runs::WorkFile]) {
-    use LateRemark::{CopyNotHeld, DeliveryUnlogged, EndUnknown, ProcessedAtBothSites, SentAgain};
+    use LateRemark::{CopyNotHeld, DeliveryUnlogged, EndUnknown, MayHaveBeenSelected, ProcessedAtBothSites, SentAgain};
     if files.is_empty() || !state.formats().has(Feature::BalancedDays) {
         return;
     }
     let mut copies = BTreeSet::new();
     for (key, record) in state.recovery.late.restored.iter() {
         let (LateKey::Transfer(id) | LateKey::DoubtedFile(id)) = key else { continue };
-        let is_doubt =
-            |one: &LateRemark| matches!(one, CopyNotHeld | DeliveryUnlogged | EndUnknown | ProcessedAtBothSites);
+        let is_doubt = |one: &LateRemark| {
+            matches!(one, CopyNotHeld | DeliveryUnlogged | EndUnknown | MayHaveBeenSelected | ProcessedAtBothSites)
+        };
         if matches!(key, LateKey::DoubtedFile(_)) || record.remarks.iter().any(is_doubt) {
             let successor = record.remarks.iter().find_map(|one| if let SentAgain(id) = one { Some(id) } else { None });
             copies.insert(*successor.unwrap_or(id));

@@ -213,6 +213,25 @@ fn a_later_trigger_waits_only_if_it_selects_a_copy_that_the_old_site_has_deliver
 }
 
 #[test]
+fn a_run_waits_if_it_selects_a_file_that_a_schedule_may_have_sent_after_the_old_log() {
+    for (is_complete, held) in [(true, vec![]), (false, vec![1])] {
+        let mut state = payments();
+        let steps = vec![action(ActionKind::Select), action(ActionKind::Send)];
+        apply(&mut state, [route("a", "file.received", vec![Step::CHECKSUM])]);
+        let mut sites = Sites { is_complete, ..Sites::parting_at(state, &[]) };
+        let late = arrives(&mut sites.old, "pay", 1);
+        ended(&mut sites.old, late, WorkEnd::Done);
+        sites.restore();
+
+        apply(&mut sites.new, [route("a", "file.received", steps)]);
+        upload(&mut sites.new, "a", "go", 12, 2);
+        let trigger = claimed(&mut sites.new, 4, 1)[0];
+        change(&mut sites.new, trigger, RunChange::Select { files: vec![(path("pay"), BlobId(1))], adds: false });
+        assert_eq!(sites.run(trigger).2, held);
+    }
+}
+
+#[test]
 fn the_same_bytes_under_another_name_wait_if_the_old_site_has_delivered_them() {
     let mut sites = Sites::parting_at(payments(), &[]);
     let delivered = arrives(&mut sites.old, "pay", 1);
