@@ -140,6 +140,7 @@ numbered! {
         LockOwnerTooLong = 116,
         TimeTooLate = 117,
         NameNotAccepted = 159,
+        SharedAgain = 188,
     }
     Uploads(UploadRejection) {
         NoSuchUpload = 76,

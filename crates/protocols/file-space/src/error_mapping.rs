@@ -37,7 +37,7 @@ impl From<Rejection> for Problem {
         }
         let code: &'static Code = match &rejection {
             Rejection::Files(NoSuchFile { .. } | NoSuchFolder { .. }) => &codes::NOT_FOUND,
-            Rejection::Files(FolderShared { .. }) => &codes::NO_RIGHT,
+            Rejection::Files(FolderShared { .. } | flotilla_model::SharedAgain { .. }) => &codes::NO_RIGHT,
             Rejection::Routes(NotRouted { .. }) | Rejection::Files(flotilla_model::NameNotAccepted { .. }) => {
                 &codes::NOT_ROUTED
             }

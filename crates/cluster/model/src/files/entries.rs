@@ -196,6 +196,9 @@ pub(super) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outco
     let replaced = leftover.is_none() && check_new_place(state, account, to, &old, &new, &entry, *replaces)?;
     check_unshared(state, &old)?;
     check_new_name(state, account, from, to, &entry)?;
+    entry
+        .file()
+        .map_or(Ok(()), |file| crate::gate::check_name_in_share(state, WayIn::Rename, account, from, to, file))?;
     check_extent(state, account, to, entry.folder(), Some(&old))?;
     if old.owner != new.owner {
         check_room_of(state, &new, &entry)?;
@@ -242,6 +245,9 @@ pub(super) fn copy_entry(state: &mut State, command: &CopyEntry) -> Result<Outco
     let new = state.place(account, to.as_str());
     let replaced = check_new_place(state, account, to, &old, &new, &entry, *replaces)?;
     check_new_name(state, account, from, to, &entry)?;
+    entry
+        .file()
+        .map_or(Ok(()), |file| crate::gate::check_name_in_share(state, WayIn::Copy, account, from, to, file))?;
     check_extent(state, account, to, entry.folder(), None)?;
     check_room_of(state, &new, &entry)?;
     entry.folder().map_or(Ok(()), |folder| contents::check_backlog(state, folder))?;

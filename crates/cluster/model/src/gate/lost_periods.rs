@@ -100,7 +100,7 @@ fn has_key(step: &Step) -> bool {
 
 impl Standing {
     /// Whether the file's guard would have compared it with a file of that time.
-    fn was_compared_with(&self, at_ms: u64) -> bool {
+    pub(super) fn was_compared_with(&self, at_ms: u64) -> bool {
         let period_ms = self.kept_until_ms.saturating_sub(self.since_ms);
         period_ms > 0 && self.since_ms < at_ms.saturating_add(period_ms)
     }

@@ -9,13 +9,14 @@ use super::objection::Objection;
 use super::passage::{Passage, Recipient};
 use super::ruling::Judge;
 use super::standing::is_shared;
-use crate::files::FileRecord;
+use crate::files::{FileRecord, WayIn};
 use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::partners::Right;
 use crate::queue::EventRecord;
 use crate::routes::{Route, ShareOutlook, all_routes_of};
 use crate::state::State;
+use crate::{Rejection, SharedAgain, recovery};
 
 /// The families and members that one decision reads.
 const EXAMINED_MAX: usize = 10_000;
@@ -83,6 +84,60 @@ pub(super) fn readable_twin(state: &State, account: &AccountName, files: &[Trans
     let mut others = members.filter(|other| !known.contains(other));
     // A twin beyond the limit counts as readable.
     others.by_ref().take(EXAMINED_MAX).find(was_readable).or_else(|| others.next())
+}
+
+/// The doubts of a recovery about an upload in a shared folder, which its guard would make readable without passing the gate.
+fn doubts_in_share(state: &State, event: &EventRecord) -> Vec<Objection> {
+    let Some(own) = event.file().filter(|_| state.formats().has(crate::Feature::BalancedDays)) else {
+        return Vec::new();
+    };
+    let file = own.transfer;
+    let standing = state.gate.standings.get(&file).filter(|_| state.share_around(&event.account, &own.path).is_some());
+    let Some(standing) = standing else { return Vec::new() };
+
+    let mut doubts = Vec::from_iter(state.gate.unmatched_late_twin(file).map(|file| Objection::LateTwin { file }));
+    if let Some(period) = recovery::lost_period(state).filter(|period| period.had_file(file)) {
+        doubts.push(Objection::LostPeriod { until_ms: period.continued_ms });
+    } else if let Some(doubt) = recovery::lost_memory_of(state, &event.account)
+        && standing.was_compared_with(doubt.continued_ms)
+    {
+        doubts.push(Objection::LostMemory { from_ms: doubt.left_ms, until_ms: doubt.continued_ms });
+    }
+    doubts
+}
+
+/// Why a guard must hold an upload in a shared folder after a recovery.
+pub(crate) fn doubt_in_share(state: &State, event: &EventRecord) -> Option<&'static str> {
+    let reason = "after a recovery, another account may already have taken this file or a twin from the shared folder: ask its readers";
+    (!doubts_in_share(state, event).is_empty()).then_some(reason)
+}
+
+/// Makes the hold for [`doubt_in_share`] one that no bulk release ends.
+pub(crate) fn note_doubt_in_share(state: &mut State, event: &EventRecord, twin: Option<TransferId>) {
+    let Some(file) = event.file().map(|own| own.transfer) else { return };
+    let objections = doubts_in_share(state, event).into_iter().chain(twin.map(|file| Objection::Continues { file }));
+    note_objections(&mut state.gate, event.id, objections.map(|one| (one, file)));
+}
+
+/// Refuses a second name under which readers could take a guarded file again. A mere rename is harmless until somebody has downloaded the
+/// file, and readers may rename what they have taken.
+pub(crate) fn check_name_in_share(
+    state: &State,
+    way: WayIn,
+    account: &AccountName,
+    from: &FilePath,
+    to: &FilePath,
+    file: &FileRecord,
+) -> Result<(), Rejection> {
+    let standing = state.gate.standings.get(&file.identity()).filter(|row| row.is_guarded);
+    let is_sender = standing.is_some_and(|row| {
+        state.transfer(file.transfer).map_or(row.sender.as_ref(), |upload| Some(&upload.account)) == Some(account)
+    });
+    let is_repetition = is_sender
+        && (way == WayIn::Copy || file.fetched_ms.is_some())
+        && [from, to].iter().all(|path| state.share_around(account, path).is_some())
+        && state.formats().has(crate::Feature::BalancedDays);
+    if is_repetition { Err(SharedAgain { path: from.clone() }.into()) } else { Ok(()) }
 }
 
 /// Makes the guard's hold one that no bulk release ends.

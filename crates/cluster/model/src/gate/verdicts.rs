@@ -172,7 +172,16 @@ pub(crate) fn is_only_doubted(state: &State, file: TransferId) -> bool {
     is_in_doubt(state, file) && !state.gate.has_records(file) && state.gate.flights_of_file(file).next().is_none()
 }
 
-/// Marks those files that are guarded, and that only a later selection under these paths would have delivered.
+/// Whether the file lies in a shared folder, and no other account could read it yet.
+fn awaits_readers(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
+    let repeats_processed = |run: &EventRecord| state.runs.run_notes(run.id).is_some_and(|notes| notes.repeats_processed);
+    state.formats().has(Feature::BalancedDays)
+        && state.share_around(account, path).is_some()
+        && is_withheld_from_others(state, file, None)
+        && !state.queue.events_of_contents(file.blob).any(repeats_processed)
+}
+
+/// Marks those files that are guarded, and that only a later selection or download under these paths would have delivered.
 pub(super) fn mark_if_awaited(
     state: &mut State,
     account: &AccountName,
@@ -189,7 +198,8 @@ pub(super) fn mark_if_awaited(
             && file.length > 0
             && !state.gate.is_refused(file.transfer)
             && runs().all(|event| passing_steps(&event.route.steps).next().is_none())
-            && crate::routes::wait_for_run(state, account, path).is_some()
+            && (crate::routes::wait_for_run(state, account, path).is_some()
+                || awaits_readers(state, account, path, file))
     };
     let mut awaited: BTreeMap<_, _> =
         files.iter().filter(is_awaited).map(|(_, file)| (file.blob, file.transfer)).collect();
@@ -273,6 +283,11 @@ pub(crate) fn is_withheld(state: &State, file: TransferId, route: Option<&Route>
 
 /// Whether only its sender may read a file in a shared folder: the file is held or barred, or its run has checks ahead.
 pub fn is_withheld_from(state: &State, reader: &AccountName, file: &FileRecord) -> bool {
+    is_withheld_from_others(state, file, Some(reader))
+}
+
+/// `None` stands for any account but the sender.
+fn is_withheld_from_others(state: &State, file: &FileRecord, reader: Option<&AccountName>) -> bool {
     if is_shared(file.identity()) || !has_gate(state) {
         return false;
     }
@@ -290,5 +305,5 @@ pub fn is_withheld_from(state: &State, reader: &AccountName, file: &FileRecord) 
     }
     let uploader = state.transfer(file.transfer).map(|row| &row.account);
     let sender = standing.and_then(|row| row.sender.as_ref()).or(uploader).or(run.map(|run| &run.account));
-    sender != Some(reader)
+    reader.is_none() || sender != reader
 }

@@ -302,7 +302,13 @@ pub(crate) fn decide(state: &mut State, event: &EventRecord, step: u32, check: &
     for (file, earlier) in verdict.lookalikes.difference(&verdict.twins) {
         state.gate.join_lookalike(*file, *earlier);
     }
-    if let Some(twin) = gate::collectable_twin(state, event) {
+    let collectable = gate::collectable_twin(state, event);
+    if let Some(doubt) = gate::doubt_in_share(state, event) {
+        let reasons: Vec<_> = [doubt.to_owned()].into_iter().chain(verdict.reasons).collect();
+        let earlier = request.earlier.or(collectable).or(Some(holds::Hold::UNKNOWN_FILE));
+        holds::hold_run(state, event, step, &HoldRequest { reason: joined(&reasons), earlier, repeats_step: false });
+        gate::note_doubt_in_share(state, event, collectable);
+    } else if let Some(twin) = collectable {
         let mut reasons = vec![format!(
             "the file overlaps {}, which another account may have taken from a shared folder",
             twin.in_words()

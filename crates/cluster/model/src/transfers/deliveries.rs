@@ -297,6 +297,7 @@ pub fn sites_despite_problem(state: &State, row: &Transfer) -> Vec<String> {
         _ => None,
     });
     let sites = delivered.filter(|one| !one.destination.is_account).map(|one| one.destination.name).chain(named);
+    let sites = sites.chain(crate::gate::has_entered_share(state, row.id).then(|| "a shared folder".to_owned()));
     std::collections::BTreeSet::from_iter(sites).into_iter().collect()
 }
 

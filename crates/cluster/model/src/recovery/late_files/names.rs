@@ -1,4 +1,4 @@
-//! Merges the files and folders of both sites. All paths are those of the owner, so shared folders need no special case.
+//! Merges the files and folders of both sites. All paths are those of the owner, also in shared folders.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -217,6 +217,10 @@ impl<'a> Names<'a> {
             }
         }
         if outdated.is_none() && sites.new.entry(owner, path.as_str()).is_some() {
+            let is_payment = sites.old.state.gate.is_guarded(file.identity()) || file.is_imported();
+            if is_payment && sites.old.state.share_around(owner, path).is_some() {
+                return Err(Omission::NameTakenInShare { owner: (*owner).clone(), path: path.clone() });
+            }
             if !keeps_both {
                 let other = if has_folder(sites.new, owner, path.as_str()) { "a folder" } else { "another file" };
                 return Err(Omission::NameTaken { owner: (*owner).clone(), path: path.clone(), other });

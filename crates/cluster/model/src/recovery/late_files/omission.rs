@@ -37,6 +37,11 @@ pub(super) enum Omission {
         "the new cluster has {other} named {path} in {owner}: add --keep-both to restore this one under a numbered name"
     )]
     NameTaken { owner: AccountName, path: FilePath, other: &'static str },
+    #[error(
+        "the name {path} in {owner} is taken, and readers of this shared folder could collect the file again under another: \
+         ask them whether they have it, and export it if not"
+    )]
+    NameTakenInShare { owner: AccountName, path: FilePath },
     #[error(transparent)]
     NoFreeName(Box<Rejection>),
     #[error("an application published this event, and the old cluster had not finished it: publish it again")]
