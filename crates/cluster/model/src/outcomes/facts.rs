@@ -236,6 +236,9 @@ pub(crate) fn note_end(state: &mut State, event: &EventRecord, end: EventEnd, fa
     let may_have_left =
         if is_completed { !deliveries(state, event).is_empty() } else { may_have_delivered(state, event) };
     let fault = state.runs.run_notes(event.id).and_then(|notes| notes.fault);
+    let is_stopped_repetition = end == EventEnd::Cancelled
+        && failure.is_none()
+        && state.runs.run_notes(event.id).is_some_and(|notes| notes.repeats_processed);
     for file in watched {
         change(state, &event.account, file, |state, row| {
             row.work.runs.remove(&event.id);
@@ -244,6 +247,8 @@ pub(crate) fn note_end(state: &mut State, event: &EventRecord, end: EventEnd, fa
                 row.work
                     .places
                     .retain(|one| is_awaited(state, one) || (is_completed && is_left_to_schedule(state, event, one)));
+                // The sender has had its answer, so only a mail needs this outcome.
+                row.work.is_delivered |= is_stopped_repetition && row.answers.routes.is_empty();
                 row.work.is_superseded = end == EventEnd::Cancelled && failure.is_none();
                 row.work.fault = fault.filter(|_| event.file().is_some_and(|own| own.transfer == file));
             }

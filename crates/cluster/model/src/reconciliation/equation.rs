@@ -110,7 +110,7 @@ impl Equation {
             self.still_open.count_file(sums);
         } else if all.iter().any(|one| one.is_repetition) {
             self.delivered_again.count_file(sums);
-        } else if all.iter().any(|one| one.is_delivered()) || (has_arrived && !is_only_request) {
+        } else if all.iter().any(|one| one.is_delivered()) || has_arrived {
             self.delivered_once.count_file(sums);
         } else if all.iter().all(|one| !matches!(one.end, Some((_, Discharge::Missing)))) {
             self.ended.count_file(sums);

@@ -21,7 +21,16 @@ pub struct Exception {
     pub decided: Option<Decider>,
     /// The twin that the destination had already got.
     pub earlier: Option<TransferId>,
+    /// Some destination has got the file, possibly by another delivery.
+    pub has_arrived: bool,
     pub values: NamedValues,
+}
+
+impl Exception {
+    /// Whether a sender, who sees no destinations, would take this line for the end of a file that has in fact been delivered.
+    pub fn misleads_sender(&self) -> bool {
+        self.has_arrived && (ExceptionKind::Rejected..=ExceptionKind::Skipped).contains(&self.kind)
+    }
 }
 
 /// Gravest first.

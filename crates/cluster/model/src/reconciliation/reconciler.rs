@@ -10,7 +10,7 @@ use super::fact::{Fact, FactKind};
 use super::gaps::{RecordGap, RecordGapKind};
 use super::late_receipts::{LATE_CONFIRMATION, LATE_REFUSAL, NO_RUN, vouched_arrival};
 use super::ledger::FileLedger;
-use super::obligation::Obligation;
+use super::obligation::{Discharge, Obligation};
 use super::old_rows::facts_of;
 use crate::ids::TransferId;
 use crate::names::AccountName;
@@ -152,12 +152,19 @@ impl Reconciler {
         }
         let has_arrived =
             ledger.obligations.iter().any(|one| one.is_delivered() && one.has_arrival && self.scope.shows(one));
-        self.result.by_file.count_once(&counted, has_arrived, since_ms, &sums);
+        // A stopped repetition appears in the sender's total only if an earlier period has shown it as open.
+        if !counted.iter().all(|one| is_stopped_repetition(&ledger, one) && one.opened_ms >= Some(since_ms)) {
+            self.result.by_file.count_once(&counted, has_arrived, since_ms, &sums);
+        }
         for one in counted {
             self.result.total.count(one, since_ms, &sums);
             self.result.destinations.entry(one.destination.clone()).or_default().count(one, since_ms, &sums);
             if let Some(kind) = one.exception_kind() {
-                self.list(self.exception(row, one, kind));
+                let mut exception = Exception { has_arrived, ..self.exception(row, one, kind) };
+                if is_stopped_repetition(&ledger, one) {
+                    exception.reason.push_str("; this was a repetition, and the destination has the file");
+                }
+                self.list(exception);
             }
         }
         for (index, fact) in ledger.answers.iter().filter(|(_, fact)| fact.at_ms >= since_ms) {
@@ -239,6 +246,7 @@ impl Reconciler {
             reason: if one.run() == Some(NO_RUN) { LATE_CONFIRMATION.to_owned() } else { one.reason(earlier) },
             decided: one.decider.cloned(),
             earlier,
+            has_arrived: false,
             values: row.values_before(self.scope.until_ms, |account| self.scope.sees(account)),
         }
     }
@@ -270,4 +278,13 @@ impl Reconciler {
             ..self.result
         }
     }
+}
+
+fn is_stopped_repetition(ledger: &FileLedger<'_>, one: &Obligation<'_>) -> bool {
+    let is_earlier_arrival =
+        |other: &Obligation<'_>| other.destination == one.destination && other.is_delivered() && other.has_arrival;
+    one.is_requested_again
+        && !one.is_repetition
+        && matches!(one.end, Some((_, Discharge::Ended(..))))
+        && ledger.obligations.iter().any(is_earlier_arrival)
 }

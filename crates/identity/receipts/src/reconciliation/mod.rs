@@ -78,7 +78,8 @@ impl Records<'_> {
                 return Err(ReconcileError::unknown("destination", &destination.to_string()));
             }
         }
-        let mut exceptions: Vec<_> = found.exceptions.iter().map(|one| disclosure.exception(one)).collect();
+        let shown = found.exceptions.iter().filter(|one| reader.is_staff() || !one.misleads_sender());
+        let mut exceptions: Vec<_> = shown.map(|one| disclosure.exception(one)).collect();
         let total = if reader.is_staff() {
             EquationView { holds: found.total.holds(), ..disclosure.equation(&found.reported_total()) }
         } else {

@@ -379,3 +379,28 @@ fn a_waiting_file_from_before_the_upgrade_is_looked_up_in_the_history() {
     let earlier = ReconciliationScope { until_ms: 1, ..ReconciliationScope::default() };
     assert!(old_stored_files(&state, &earlier).is_empty());
 }
+
+#[test]
+fn a_stopped_repetition_does_not_tell_the_sender_that_its_file_is_undelivered() {
+    let mut state = cluster(guarded_with(send()));
+    let first = payment(&mut state, 1);
+    assert!(deliver(&mut state, first));
+    let midnight_ms = state.clock_ms() + 1;
+    passes(&mut state, 1000);
+    apply(&mut state, [crate::guards::resubmit(1)]);
+    let again = claimed(&mut state, 1, 1)[0];
+    change(&mut state, again, RunChange::Guard(Box::new(with_id("2"))));
+    assert!(!deliver(&mut state, again));
+    let mail = RunChange::NoteMail { about: again, person: crate::outcomes::clerk() };
+    let notifier = arrives(&mut state, "other", 2);
+    change(&mut state, notifier, mail);
+    let rejection = EventAction::Reject(decision(&state, again, 0));
+    decide(&mut state, again, rejection);
+
+    let tuesday = between(&state, midnight_ms, state.clock_ms() + 1);
+    assert_eq!([tuesday.total.ended.count, tuesday.by_file.ended.count], [1, 0]);
+    let line = tuesday.exceptions.iter().find(|one| one.transfer == TransferId(1)).unwrap();
+    assert!(line.misleads_sender() && line.reason.ends_with("the destination has the file"), "{line:?}");
+    passes(&mut state, 5000);
+    assert_eq!(crate::outcomes::closing_mails(&state), [outcomes::FileOutcome::Accepted]);
+}
