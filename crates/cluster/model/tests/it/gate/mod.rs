@@ -9,7 +9,7 @@
 //! | `old_fetches` | the next version of a file that was fetched before the upgrade |
 //! | `reconciliation` | the facts that deliveries leave, and their sum for a period |
 //! | `senders` | files whose sender is gone, is not the run's account, or is unknown |
-//! | `shares` | steps that write into a shared folder |
+//! | `shares`, `shared_uploads` | steps and partners that write into a shared folder |
 //! | `sites` | temporary files, refused files, and two sites for one folder |
 
 mod archives;
@@ -20,6 +20,7 @@ mod lost_periods;
 mod old_fetches;
 pub(crate) mod reconciliation;
 mod senders;
+mod shared_uploads;
 mod shares;
 mod sites;
 

@@ -5,7 +5,7 @@ use super::*;
 use crate::account_settings::{group, with};
 
 /// `b` sees the folder `out` of `a` as `payments`.
-fn sharing(steps: Vec<Step>) -> State {
+pub(super) fn sharing(steps: Vec<Step>) -> State {
     let mut state = cluster(steps);
     let folders = StoredSetting::SharedFolders(vec![crate::shared_folders::shared("payments", "a", "out")]);
     apply(&mut state, [group("readers", vec![folders]), with("b", vec![StoredSetting::Groups(vec![name("readers")])])]);
@@ -184,7 +184,7 @@ fn an_upload_into_a_share_waits_for_the_guard_of_a_schedule() {
     }
 }
 
-fn is_withheld(state: &State, file: &str) -> bool {
+pub(super) fn is_withheld(state: &State, file: &str) -> bool {
     state.withheld_in_share(&name("b"), file).is_some()
 }
 
