@@ -107,6 +107,8 @@ impl Obligation<'_> {
             Some(Discharge::Missing) => Some(ExceptionKind::Unexplained),
             Some(Discharge::Delivered) => self.is_repetition.then_some(ExceptionKind::DeliveredAgain),
             Some(Discharge::Ended(..)) if self.is_repetition => Some(ExceptionKind::DeliveredAgain),
+            // Giving up a delivery does not answer whether it has happened.
+            Some(Discharge::Ended(..)) if self.is_doubted => Some(ExceptionKind::OutcomeUnknown),
             Some(Discharge::Ended(kind, _)) => ExceptionKind::of_closure(kind),
             // The receipt itself is listed.
             Some(Discharge::Refused) => None,

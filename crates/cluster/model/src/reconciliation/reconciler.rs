@@ -97,6 +97,11 @@ impl Reconciliation {
         self.total.still_open.count > 0
     }
 
+    /// Includes the unknown outcomes whose runs were given up without an answer.
+    pub fn has_unknown_outcomes(&self) -> bool {
+        self.exceptions.iter().any(|one| one.kind == ExceptionKind::OutcomeUnknown)
+    }
+
     pub fn has_repetitions(&self) -> bool {
         self.total.delivered_again.count > 0
             || self.exceptions.iter().any(|one| one.kind == ExceptionKind::DeliveredAgain)

@@ -145,7 +145,7 @@ fn verdict(found: &Reconciliation) -> ReconciliationVerdict {
         ReconciliationVerdict::Unbalanced
     } else if found.has_repetitions() {
         ReconciliationVerdict::Repeated
-    } else if found.has_open() {
+    } else if found.has_open() || found.has_unknown_outcomes() {
         ReconciliationVerdict::Open
     } else {
         ReconciliationVerdict::Closed

@@ -404,3 +404,16 @@ fn a_stopped_repetition_does_not_tell_the_sender_that_its_file_is_undelivered() 
     passes(&mut state, 5000);
     assert_eq!(crate::outcomes::closing_mails(&state), [outcomes::FileOutcome::Accepted]);
 }
+
+#[test]
+fn an_unknown_outcome_that_is_discarded_stays_unknown_on_that_day() {
+    let mut state = cluster(guarded_with(send()));
+    let id = payment(&mut state, 1);
+    propose(&mut state, id, RunChange::Deliveries { files: vec![(0, DeliveryState::InDoubt)] });
+    ended(&mut state, id, WorkEnd::OutcomeUnknown { step: 1, reason: "no reply".to_owned() });
+    decide(&mut state, id, EventAction::Discard);
+    let result = so_far(&state);
+    assert_eq!(counts(&result), [0, 1, 0, 0, 1, 0]);
+    assert!(result.has_unknown_outcomes(), "{result:?}");
+    assert!(!between(&state, state.clock_ms() + 1, state.clock_ms() + 2).has_unknown_outcomes());
+}
