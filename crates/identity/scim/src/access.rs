@@ -97,14 +97,14 @@ impl Provisioner<'_> {
         (commands, obstacle)
     }
 
-    fn without_administrator(&self, state: &State, person: &str) -> Vec<Command> {
+    pub(crate) fn without_administrator(&self, state: &State, person: &str) -> Vec<Command> {
         self.source
             .administrator_of(state, person)
             .map(|row| self.source.without_administrator(row))
             .unwrap_or_default()
     }
 
-    fn without_partner(&self, state: &State, person: &str) -> Vec<Command> {
+    pub(crate) fn without_partner(&self, state: &State, person: &str) -> Vec<Command> {
         Vec::from_iter(
             state
                 .partners

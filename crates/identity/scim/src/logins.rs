@@ -101,14 +101,36 @@ impl Provisioner<'_> {
             }
             self.note_login(log, side, login).await?;
             let person = Person { id: self.person_id(&log.view().state, &login.id), ..login.clone() };
-            return self.source.admit(log, side, &person).await;
+            return self.admit_by_groups(log, side, &person).await;
         }
         let (user, person) = self.identify(log, login).await?;
         self.note_login(log, side, login).await?;
-        let name = self.source.admit(log, side, &person).await?;
+        let name = self.admit_by_groups(log, side, &person).await?;
         // The admission may have overtaken a deactivation.
         self.align(log, Vec::from_iter(user)).await.map_err(|_| AdmissionError::NotRecorded)?;
         Ok(name)
+    }
+
+    /// A login whose groups no longer give access also ends the person's sessions, tokens and grants. One without any groups shows
+    /// nothing, as its claim may be off.
+    async fn admit_by_groups(
+        &self,
+        log: &dyn ReplicatedLog,
+        side: Side,
+        person: &Person,
+    ) -> Result<AccountName, AdmissionError> {
+        let admitted = self.source.admit(log, side, person).await;
+        if matches!(admitted, Err(AdmissionError::Refused(Refusal::NoGroup))) && !person.groups.is_empty() {
+            let state = log.latest().await.map_err(|_| AdmissionError::NotRecorded)?.state;
+            let commands = match side {
+                Side::Administrators => self.without_administrator(&state, &person.id),
+                Side::Partners => self.without_partner(&state, &person.id),
+            };
+            for command in commands {
+                commit(log, command).await.map_err(|_| AdmissionError::NotRecorded)?;
+            }
+        }
+        admitted
     }
 
     /// Okta reports no change of a deactivated user's groups. A login without any mapped group shows nothing, as its claim may be off.
