@@ -11,7 +11,8 @@ mod time;
 pub use actor::{TickerPorts, start};
 pub use core::{Observed, TickerCore};
 pub use status::TickerStatus;
-pub(crate) use time::{clock_error_ms, jump_max_ms};
+pub(crate) use time::clock_error_ms;
+pub use time::jump_max_ms;
 
 #[cfg(test)]
 mod tests;

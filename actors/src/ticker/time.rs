@@ -22,7 +22,7 @@ fn step_max_ms(jump_max_ms: u64) -> u64 {
 }
 
 /// The value of `Cluster.maxClockJump`.
-pub(crate) fn jump_max_ms(state: &State) -> u64 {
+pub fn jump_max_ms(state: &State) -> u64 {
     let parameters = Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone()));
     parameters.cluster_max_clock_jump().as_millis() as u64
 }

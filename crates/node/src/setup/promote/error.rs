@@ -43,6 +43,11 @@ pub enum PromoteError {
          hand-over' ends; if the main cluster is lost, add --force"
     )]
     Unconfirmed,
+    #[error(
+        "{times}, and the two differed while the cluster worked, so the promotion could delete files early: correct the clock, \
+         or delete {progress_file:?} if it is right"
+    )]
+    ClockAhead { times: String, progress_file: PathBuf },
     #[error("the old cluster has no file {name:?}: name it as ACCOUNT/PATH")]
     NoSuchFile { name: String },
     #[error("the main cluster is open again ({address}), so the hand-over no longer holds: repeat it")]

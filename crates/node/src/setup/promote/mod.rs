@@ -9,6 +9,7 @@
 //! | `verdict` | asks the old cluster, and decides whether the promotion is allowed |
 //! | `room` | the disk space that the promotion needs |
 //! | `findings` | the report |
+//! | `host_clock` | the check of this host's clock against the cluster's time |
 //! | `switch` | replaces the log in a way that survives a crash |
 //! | `rehearsal` | an isolated copy of a running reserve |
 //! | `late_files` | the files that an old cluster has and the new one lacks |
@@ -16,6 +17,7 @@
 
 mod error;
 mod findings;
+mod host_clock;
 mod late_files;
 mod rehearsal;
 mod reserve_data;
@@ -106,8 +108,11 @@ pub async fn prepare_promotion(options: PromoteOptions, is_forced: bool) -> Resu
     let old_nodes = data.check_allowed(is_forced).await?;
     blocking(move |_| {
         let full_disk = room::check(&data)?;
+        let contact_ms = data.folder.progress.as_ref().map(|progress| progress.contact_ms);
+        let progress_file = data.folder.dir.reserve_progress();
+        let late_clock = host_clock::check(&data.replayed.state, contact_ms, flotilla_clock::now_ms(), &progress_file)?;
         let mut findings = PromotionFindings::of(&data, is_forced, old_nodes)?;
-        findings.warnings.extend(full_disk);
+        findings.warnings.extend(full_disk.into_iter().chain(late_clock));
         Ok(PreparedPromotion::Prepared(Box::new(PromotionPlan { findings, data, _lock: lock })))
     })
     .await

@@ -1,0 +1,55 @@
+//! A promotion moves the cluster's time to this host's clock, and what expires in between is gone for good.
+
+use std::path::Path;
+
+use flotilla_actors::ticker::jump_max_ms;
+use flotilla_api::from_ms;
+use flotilla_model::State;
+
+use super::PromoteError;
+
+/// Refuses a clock that was already far ahead at `contact_ms`, when the reserve last followed its cluster. Otherwise a long outage and a
+/// wrong clock look alike, so the result is a warning.
+pub(super) fn check(
+    state: &State,
+    contact_ms: Option<u64>,
+    now_ms: u64,
+    progress_file: &Path,
+) -> Result<Option<String>, PromoteError> {
+    let is_ahead = |at_ms: u64| at_ms.saturating_sub(state.clock_ms()) > jump_max_ms(state);
+    if !is_ahead(now_ms) {
+        return Ok(None);
+    }
+    let times = format!(
+        "this host's clock shows {:.0}, but the cluster's time is {:.0}",
+        from_ms(now_ms),
+        from_ms(state.clock_ms())
+    );
+    if contact_ms.is_some_and(is_ahead) {
+        return Err(PromoteError::ClockAhead { times, progress_file: progress_file.to_owned() });
+    }
+    Ok(Some(format!(
+        "{times}: if the clock is wrong, correct it FIRST, because the files and the guards' memory that expire in between are deleted"
+    )))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_clock_is_refused_only_if_it_was_ahead_of_the_working_cluster() {
+        const DAY_MS: u64 = 86_400_000;
+        let state = State::default();
+        for (contact_ms, now_ms, has_warning) in [
+            (Some(0), 1000, Some(false)),
+            (Some(0), DAY_MS, Some(true)),
+            (None, DAY_MS, Some(true)),
+            (Some(DAY_MS), DAY_MS, None),
+            (Some(DAY_MS), 1000, Some(false)),
+        ] {
+            let checked = check(&state, contact_ms, now_ms, Path::new("reserve.json"));
+            assert_eq!(checked.ok().map(|warning| warning.is_some()), has_warning, "{contact_ms:?} {now_ms}");
+        }
+    }
+}
