@@ -10,11 +10,11 @@ use serde_json::Value;
 /// Sites and folders with placeholders are left to the test of their route, which has the values.
 pub(crate) fn uses_of_site(state: &State, site: &str) -> Vec<SiteUse> {
     let steps = routes_in_use(state).flat_map(|(.., route)| route.steps.iter());
-    let uses: BTreeSet<_> = steps.filter_map(|step| use_by(step, site)).collect();
+    let uses: BTreeSet<_> = steps.filter_map(|step| uses_by(step, site)).flatten().collect();
     uses.into_iter().collect()
 }
 
-fn use_by(step: &Step, site: &str) -> Option<SiteUse> {
+fn uses_by(step: &Step, site: &str) -> Option<Vec<SiteUse>> {
     let settings: Value = match step {
         Step::Action { settings, .. } if settings.contains(site) => serde_json::from_str(settings).ok()?,
         _ => return None,
@@ -26,8 +26,11 @@ fn use_by(step: &Step, site: &str) -> Option<SiteUse> {
     let has_folder_in_name = list("names").chain(settings["name"].as_str()).any(|name| name.contains('/'));
     match step.kind() {
         _ if !is_named || folder.contains('{') => None,
-        "send" if !has_folder_in_name => Some(SiteUse::Send(folder.to_owned())),
-        "fetch" => Some(SiteUse::Fetch(folder.to_owned())),
+        "send" if !has_folder_in_name => Some(vec![SiteUse::Send(folder.to_owned())]),
+        "fetch" if settings["deletes"] == true || settings["move_to"].is_string() => {
+            Some(vec![SiteUse::Fetch(folder.to_owned()), SiteUse::Remove(folder.to_owned())])
+        }
+        "fetch" => Some(vec![SiteUse::Fetch(folder.to_owned())]),
         _ => None,
     }
 }

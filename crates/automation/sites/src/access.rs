@@ -10,6 +10,8 @@ const USES_MAX: usize = 10;
 
 pub(crate) const WRITING_UNTESTED: &str = "not tested: whether the site accepts a file (`site test --probe` sends one)";
 
+const REMOVING_UNTESTED: &str = "not tested: whether the site lets files be removed";
+
 /// A description of what a successful check could not find out.
 pub(crate) type Untested = Option<&'static str>;
 
@@ -18,16 +20,19 @@ pub(crate) type Untested = Option<&'static str>;
 pub enum SiteUse {
     Send(String),
     Fetch(String),
+    /// A `fetch` that deletes or moves the files.
+    Remove(String),
 }
 
 async fn check_use(protocol: &dyn SiteProtocol, usage: &SiteUse) -> Result<Untested> {
-    let (SiteUse::Send(folder) | SiteUse::Fetch(folder)) = usage;
+    let (SiteUse::Send(folder) | SiteUse::Fetch(folder) | SiteUse::Remove(folder)) = usage;
     if !folder.is_empty() {
         check_path(folder)?;
     }
     match usage {
         SiteUse::Send(_) => protocol.check_sending(folder).await,
         SiteUse::Fetch(_) => protocol.check_fetching(folder).await,
+        SiteUse::Remove(_) => protocol.check_removing().map(|()| Some(REMOVING_UNTESTED)),
     }
 }
 
@@ -49,6 +54,7 @@ pub(crate) async fn check_uses(protocol: &dyn SiteProtocol, uses: &[SiteUse]) ->
             _ if error.concerns_site() => error,
             SiteUse::Send(folder) => SiteError::Refused(format!("a route sends to /{folder}, but {error}")),
             SiteUse::Fetch(folder) => SiteError::Refused(format!("a route fetches from /{folder}, but {error}")),
+            SiteUse::Remove(folder) => SiteError::Refused(format!("a route removes files from /{folder}, but {error}")),
         })?;
         remarks.extend(untested.map(str::to_owned));
     }
@@ -64,6 +70,11 @@ impl Session {
     pub async fn check_use(&self, usage: &SiteUse) -> Result<Option<&'static str>> {
         let link = self.link().await?;
         check_use(link.protocol(), usage).await
+    }
+
+    /// Fails if the login itself shows that it may not download files.
+    pub async fn check_reading(&self) -> Result<()> {
+        self.link().await?.protocol().check_reading()
     }
 
     /// Finds out whether the login is the reason why `fetch` cannot list its folder.

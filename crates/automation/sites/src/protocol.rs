@@ -93,7 +93,18 @@ pub(crate) trait SiteProtocol: Send + Sync {
     }
     /// Fails if the site shows that `fetch` cannot use this folder. Nothing is downloaded.
     fn check_fetching<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Untested>> {
-        Box::pin(async move { self.entries(folder).await.map(|_| None) })
+        Box::pin(async move {
+            self.check_reading()?;
+            self.entries(folder).await.map(|_| None)
+        })
+    }
+    /// Fails if the login itself shows that it may not download files.
+    fn check_reading(&self) -> Result<()> {
+        Ok(())
+    }
+    /// Like `check_reading`, for their removal.
+    fn check_removing(&self) -> Result<()> {
+        Ok(())
     }
     /// Finds out whether the login is the reason why a folder cannot be listed.
     fn explain_failed_listing(&self, error: SiteError) -> BoxFuture<'_, SiteError> {

@@ -130,14 +130,15 @@ async fn a_login_that_shows_the_loss_of_a_group_withdraws_the_access() {
     let company = Company::new();
     let has_access =
         || [company.partners().len(), company.log.state().administrators.values().filter(|row| row.enabled).count()];
-    for (groups, expected) in [(&["partners"][..], 1), (&[], 1), (&["staff"], 0), (&["partners"], 1)] {
+    let mapped = ["partners", "7f-ops"];
+    for (groups, expected) in [(&mapped[..], 1), (&[], 1), (&["staff"], 0), (&mapped, 1)] {
         let groups = groups.iter().map(ToString::to_string).collect();
         let name = "ann".to_owned();
         let person =
             Person { dn: String::new(), id: "s-ann".to_owned(), name, groups, public_keys: Vec::new(), refusal: None };
         for side in [Side::Partners, Side::Administrators] {
             let admitted = company.provider().sign_on(&company.log, side, &person, None, false).await;
-            assert_eq!(admitted.is_ok(), person.groups == ["partners"], "{admitted:?}");
+            assert_eq!(admitted.is_ok(), person.groups == mapped, "{admitted:?}");
         }
         assert_eq!(has_access(), [expected; 2], "{:?}", person.groups);
     }

@@ -99,6 +99,15 @@ impl AzureClient {
         }
     }
 
+    /// Only a SAS without a stored policy shows its permissions.
+    fn require_one_of(&self, permissions: &[char], refusal: &str) -> Result<()> {
+        let AzureLogin::Signature(query) = &self.login else { return Ok(()) };
+        match query.split('&').find_map(|pair| pair.strip_prefix("sp=")) {
+            Some(granted) if !granted.contains(permissions) => Err(SiteError::Refused(refusal.into())),
+            _ => Ok(()),
+        }
+    }
+
     /// Returns a page of a listing, and the marker of the next.
     async fn page(&self, folder: &str, marker: Option<&str>, count: usize) -> Result<(FolderEntries, Option<String>)> {
         let prefix = if folder.is_empty() { self.prefix.clone() } else { format!("{}{folder}/", self.prefix) };
@@ -177,14 +186,17 @@ impl SiteProtocol for AzureClient {
 
     fn check_sending<'a>(&'a self, _folder: &'a str) -> BoxFuture<'a, Result<Untested>> {
         Box::pin(async move {
-            if let AzureLogin::Signature(query) = &self.login
-                && let Some(rights) = query.split('&').find_map(|pair| pair.strip_prefix("sp="))
-                && !rights.contains(['w', 'c'])
-            {
-                return Err(SiteError::Refused("the SAS allows neither writing nor creating".into()));
-            }
+            self.require_one_of(&['w', 'c'], "the SAS allows neither writing nor creating")?;
             Ok(Some(WRITING_UNTESTED))
         })
+    }
+
+    fn check_reading(&self) -> Result<()> {
+        self.require_one_of(&['r'], "the SAS does not allow reading")
+    }
+
+    fn check_removing(&self) -> Result<()> {
+        self.require_one_of(&['d'], "the SAS does not allow deleting")
     }
 
     fn entries<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<FolderEntries>> {

@@ -34,6 +34,14 @@ async fn azurite_conforms_with_a_key_and_with_a_signature() -> Result<()> {
     conformance::check(&connect(site(port, "sas", &Azurite::signature("rwdlc")?)).await?, CommitOutcome::Unknown)
         .await?;
 
+    let removal = flotilla_sites::SiteUse::Remove(String::new());
+    let reader = connect(site(port, "sas", &Azurite::signature("rl")?)).await?;
+    reader.check_reading().await?;
+    fails(reader.check_use(&removal).await, "does not allow deleting");
+    let cleaner = connect(site(port, "sas", &Azurite::signature("dl")?)).await?;
+    cleaner.check_use(&removal).await?;
+    fails(cleaner.check_reading().await, "does not allow reading");
+
     // Without the right to read, only the condition protects a taken name.
     let blind = || Azurite::signature("wc").map(|signature| site(port, "by key", &signature));
     assert!(test(blind()?).await?.contains("until 2099-01-01T00:00:00Z, but denies listing"));

@@ -27,6 +27,10 @@ impl StepRun<'_> {
             }
             detail += &self.check_use(&step.site, &session, SiteUse::Fetch(fetching.folder.clone())).await?;
         }
+        self.answer_of(&step.site, Box::pin(session.check_reading()).await).await?;
+        if step.deletes || step.move_to.is_some() {
+            detail += &self.check_use(&step.site, &session, SiteUse::Remove(fetching.folder.clone())).await?;
+        }
         // The first listing has already judged a failure, such as a missing folder.
         if session.is_ftp_tree() && listing.files.is_empty() {
             let usage = SiteUse::Fetch(fetching.folder.clone());
