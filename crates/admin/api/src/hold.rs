@@ -28,6 +28,9 @@ pub struct HoldView {
     /// The earlier transfer, if it could still be delivered and a release can withdraw it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub withdrawable: Option<u64>,
+    /// Further earlier twins, such as a first correction, which that release withdraws too.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub also_withdrawable: Vec<u64>,
     /// The event is a resend, and is held only because its destination has got the same file before.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_plain_resend: bool,
@@ -133,7 +136,7 @@ pub struct DecideRequest {
     /// A rejection ignores this field.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub copies: Option<u32>,
-    /// Withdraw the transfer that the hold names in `withdrawable`. Allowed only in a release, and only if that field is set.
+    /// Withdraw the transfers that the hold names in `withdrawable` and `also_withdrawable`. Allowed only in a release, and only if there is one.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub withdraw_earlier: bool,
 }

@@ -92,13 +92,16 @@ pub(super) fn note_on_held_sibling(event: u64) -> String {
 
 /// The lines about the earlier copies that follow the result of a decision.
 fn notes_on_copies(hold: &HoldView, choice: HoldAnswer) -> Vec<String> {
-    let last = match choice {
-        HoldAnswer::Reject => return Vec::new(),
-        HoldAnswer::ReplaceEarlier => hold.withdrawable.map(|id| format!("transfer {id} is now withdrawn")),
-        HoldAnswer::Release => hold.withdrawable.map(|id| {
-            format!("the earlier copy, transfer {id}, is still open: whichever file comes second will be held")
-        }),
-    };
+    if choice == HoldAnswer::Reject {
+        return Vec::new();
+    }
+    let last = hold.withdrawable.iter().chain(&hold.also_withdrawable).map(|id| {
+        if choice == HoldAnswer::ReplaceEarlier {
+            format!("transfer {id} is now withdrawn")
+        } else {
+            format!("the earlier copy, transfer {id}, is still open or can be resubmitted: whichever file comes second will be held")
+        }
+    });
     hold.earlier_deliveries.iter().cloned().chain(last).collect()
 }
 

@@ -227,7 +227,8 @@ pub(super) fn describe(state: &State, account: &AccountName, hold: &Hold) -> Hol
         since: from_ms(hold.since_ms),
         earlier: hold.earlier_transfer().map(earlier),
         copies: copies.as_ref().map(|copies| copies.count),
-        withdrawable: copies.as_ref().and_then(|copies| copies.withdrawable).map(|id| id.0),
+        withdrawable: copies.as_ref().and_then(|copies| copies.withdrawable.first()).map(|id| id.0),
+        also_withdrawable: copies.iter().flat_map(|copies| copies.withdrawable.iter().skip(1)).map(|id| id.0).collect(),
         is_plain_resend: event.is_some_and(|event| gate::is_plain_resend(state, event)),
         earlier_deliveries: copies.map(|copies| copies.lines).unwrap_or_default(),
         decision: hold.decision.as_ref().map(|decision| HoldDecisionView {

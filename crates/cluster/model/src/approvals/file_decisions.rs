@@ -108,10 +108,11 @@ fn title_of_action(state: &State, work: &RequestedWork, action: &EventAction) ->
             if !names.is_empty() && !has_unnamed_receiver(event) && holds::held_siblings(state, event).is_empty() {
                 title += &format!(" to {}", names.join(" and "));
             }
-            match gate::earlier_copies(state, event).withdrawable {
-                Some(earlier) if decision.withdraws_earlier => title += &format!(" instead of file {earlier}"),
-                Some(earlier) => title += &format!(" in addition to file {earlier}"),
-                None => {}
+            let twins = gate::earlier_copies(state, event).withdrawable;
+            let twins: Vec<_> = twins.iter().map(|earlier| format!("file {earlier}")).collect();
+            if !twins.is_empty() {
+                let relation = if decision.withdraws_earlier { "instead of" } else { "in addition to" };
+                title += &format!(" {relation} {}", twins.join(" and "));
             }
             if decision.copies > 0 {
                 title += ", although it may repeat or replace a delivery";

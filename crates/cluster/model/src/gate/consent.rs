@@ -19,6 +19,8 @@ use crate::state::State;
 use crate::transfers::transfers_of_run;
 
 const LINES_MAX: usize = 10;
+/// Bounds the work of one release. A further twin stays open, and is held if it comes second.
+const WITHDRAWN_MAX: usize = 100;
 
 /// The deliveries that the release of a held event would repeat.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,8 +29,8 @@ pub struct EarlierCopies {
     pub count: u32,
     /// The fate of each copy. If a fate is unknown, the last line names the destinations that a release covers.
     pub lines: Vec<String>,
-    /// The hold's earlier file, if it is a twin from the same account that could still be delivered. The parts of an archive may have no twins.
-    pub withdrawable: Option<TransferId>,
+    /// The earlier twins from the same account that could still be delivered, oldest first. The parts of an archive may have no twins.
+    pub withdrawable: Vec<TransferId>,
 }
 
 pub fn has_guarded_file(state: &State, event: &EventRecord) -> bool {
@@ -271,6 +273,10 @@ pub fn earlier_copies(state: &State, event: &EventRecord) -> EarlierCopies {
                 .push(format!("{} was released, and may have been downloaded from a shared folder", twin.in_words()));
         }
     }
+    copies.withdrawable = open_twins(state, event, &files, is_twin.then_some(earlier));
+    let further = copies.withdrawable.iter().filter(|one| **one != earlier && Some(**one) != readable);
+    let undelivered = further.filter(|one| fate_in_words(state, **one, event).is_empty());
+    copies.lines.extend(undelivered.map(|one| format!("{} has not been delivered", one.in_words())));
     let is_described = readable == Some(earlier) && is_released(earlier);
     if is_twin && gate.is_guarded(earlier) && !is_described && fate_in_words(state, earlier, event).is_empty() {
         let is_stored = gate
@@ -292,16 +298,32 @@ pub fn earlier_copies(state: &State, event: &EventRecord) -> EarlierCopies {
     {
         copies.lines.push(coverage_in_words(state, event));
     }
-    let is_open = gate.standings.get(&earlier).is_some_and(|row| {
-        row.sender.as_ref() == Some(&event.account)
-            && !row.is_processed
-            && !row.has_parts
-            && expiry::exists(state, earlier, row)
-            && !has_entered_share(state, earlier)
-    });
-    copies.withdrawable =
-        (is_twin && is_open && !gate.is_refused(earlier) && !files.contains(&earlier)).then_some(earlier);
     copies
+}
+
+/// The files that a release of the `held` ones can withdraw: the twin that the hold has `named`, and the corrections in between.
+fn open_twins(state: &State, event: &EventRecord, held: &[TransferId], named: Option<TransferId>) -> Vec<TransferId> {
+    let gate = &state.gate;
+    let mut twins = BTreeSet::from_iter(named);
+    if let [own] = *held
+        && named.is_some()
+        && state.formats().has(crate::Feature::BalancedDays)
+        && gate.standings.get(&own).is_some_and(|row| !row.has_parts)
+    {
+        let is_correction =
+            |other: &TransferId| *other < own && gate.is_guarded(*other) && !gate.are_lookalikes(own, *other);
+        twins.extend(gate.twins_of(own).into_iter().filter(is_correction));
+    }
+    let is_open = |twin: &TransferId| {
+        let is_own = gate.standings.get(twin).is_some_and(|row| {
+            row.sender.as_ref() == Some(&event.account)
+                && !row.is_processed
+                && !row.has_parts
+                && expiry::exists(state, *twin, row)
+        });
+        is_own && !has_entered_share(state, *twin) && !gate.is_refused(*twin) && !held.contains(twin)
+    };
+    twins.into_iter().filter(is_open).take(WITHDRAWN_MAX).collect()
 }
 
 /// Whether a person who has read the hold of `seen` knows all reasons for the hold of another delivery of the same run.

@@ -110,10 +110,11 @@ pub(crate) fn release(
         return Err(refusal(event, words));
     }
     if request.withdraws_earlier {
-        let earlier = gate::earlier_copies(state, event)
-            .withdrawable
-            .ok_or_else(|| refusal(event, "held, but has no earlier file that could be withdrawn"))?;
-        withdraw(state, earlier, event, &rejection);
+        let twins = gate::earlier_copies(state, event).withdrawable;
+        if twins.is_empty() {
+            return Err(refusal(event, "held, but has no earlier file that could be withdrawn"));
+        }
+        twins.into_iter().for_each(|earlier| withdraw(state, earlier, event, &rejection));
     }
     let mut events = deliveries_of_run(state, event.run_id());
     // An approval covers only the holds that its requester could see.

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `archives` | the files of an archive, as members and as one decision |
 //! | `continuations` | files that arrive by appending, or in blocks |
+//! | `corrections` | payments that replace several earlier ones, or await their schedule |
 //! | `counters`, `lost_periods` | counters and deliveries after a recovery |
 //! | `fallbacks` | guarded files at the steps after `on-failure` |
 //! | `old_fetches` | the next version of a file that was fetched before the upgrade |
@@ -14,6 +15,7 @@
 
 mod archives;
 mod continuations;
+mod corrections;
 mod counters;
 mod fallbacks;
 mod lost_periods;
@@ -401,7 +403,7 @@ fn a_partly_delivered_archive_is_neither_called_delivered_nor_withdrawn_for_one_
     let second = payment(&mut state, 2);
     let copies = gate::earlier_copies(&state, event(&state, second));
     assert_eq!(copies.lines, ["some, but perhaps not all, of transfer 1 was delivered to site"]);
-    assert_eq!(copies.withdrawable, None);
+    assert_eq!(copies.withdrawable, []);
 }
 
 #[test]

@@ -278,7 +278,7 @@ fn a_file_that_has_entered_a_share_stays_delivered_and_cannot_be_withdrawn() {
     change(&mut state, first, place(&["out/x"], false));
     ended(&mut state, first, failed());
     let second = payment(&mut state, 2);
-    assert_eq!(gate::earlier_copies(&state, event(&state, second)).withdrawable, None);
+    assert_eq!(gate::earlier_copies(&state, event(&state, second)).withdrawable, []);
 
     apply(&mut state, [operate(first, EventAction::Discard)]);
     assert_eq!(counts(&so_far(&state)), [0, 2, 1, 0, 0, 1]);

@@ -1,0 +1,25 @@
+//! Payments that are corrected more than once, and checked ones that await their schedule.
+
+use super::*;
+
+#[test]
+fn a_second_correction_withdraws_every_earlier_version_that_is_still_open() {
+    for (withdraws_first, expected) in [(true, vec![2]), (false, vec![1, 2])] {
+        let mut state = cluster(guarded_with(send()));
+        let first = payment(&mut state, 1);
+        ended(&mut state, first, failed());
+        let second = payment(&mut state, 2);
+        let request = DecisionRequest { withdraws_earlier: withdraws_first, ..decision(&state, second, 0) };
+        assert!(resume(&mut state, second, EventAction::Release(request)));
+        ended(&mut state, second, failed());
+
+        let third = payment(&mut state, 3);
+        let copies = gate::earlier_copies(&state, event(&state, third));
+        assert_eq!(copies.withdrawable, expected.into_iter().map(TransferId).collect::<Vec<_>>());
+        assert!(copies.lines.contains(&"transfer 2 has not been delivered".to_owned()), "{copies:?}");
+        let request = DecisionRequest { withdraws_earlier: true, ..decision(&state, third, 0) };
+        assert!(resume(&mut state, third, EventAction::Release(request)));
+        assert!(deliver(&mut state, third));
+        assert!(state.queue.events().is_empty(), "an earlier version can still be retried");
+    }
+}
