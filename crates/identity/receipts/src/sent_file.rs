@@ -72,7 +72,7 @@ impl FileStatus {
             Outcome::Unfinished if (is_unnamed || row.awaited_run().is_some()) && !is_stored => Self::Withdrawn,
             Outcome::Unfinished if is_unnamed => Self::TemporaryName,
             Outcome::Unfinished if row.awaits_trigger() => Self::AwaitsFile,
-            Outcome::Unfinished if row.awaited_run().is_some() => Self::AwaitsSchedule,
+            Outcome::Unfinished if row.awaits_run() => Self::AwaitsSchedule,
             Outcome::Unfinished => fault.map_or_else(|| Self::of_run(state, row), Self::Faulty),
         };
         if status == Self::Retrying && is_partly_delivered(state, row) {

@@ -237,7 +237,7 @@ impl TransferFilter {
     fn has_state(&self, kind_of: &impl Fn(&Transfer) -> Option<UndeliveredKind>, row: &Transfer) -> bool {
         match &self.state {
             WantedState::Any => true,
-            WantedState::AwaitsRun => row.awaited_run().is_some(),
+            WantedState::AwaitsRun => row.awaits_run(),
             WantedState::Undelivered(kinds) => kind_of(row).is_some_and(|kind| kinds.contains(&kind)),
             WantedState::Standing(states) => {
                 let standing = row.standing().state;
@@ -245,7 +245,7 @@ impl TransferFilter {
                 let is_shown_otherwise = || {
                     self.is_for_people
                         && standing == TransferState::Processed
-                        && (kind_of(row).is_some() || row.awaited_run().is_some() || row.continued_by().is_some())
+                        && (kind_of(row).is_some() || row.awaits_run() || row.continued_by().is_some())
                 };
                 states.contains(&standing) && !is_shown_otherwise()
             }

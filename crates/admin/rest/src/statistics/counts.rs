@@ -13,7 +13,7 @@ pub(super) fn count_transfer(row: &Transfer, undelivered: Option<UndeliveredKind
     let mut one = TransferStatistics { count: 1, bytes: row.length, ..TransferStatistics::default() };
     match row.standing().state {
         TransferState::Processed if undelivered.is_some() => one.undelivered = 1,
-        TransferState::Processed if row.awaited_run().is_some() => one.awaiting_run = 1,
+        TransferState::Processed if row.awaits_run() => one.awaiting_run = 1,
         TransferState::Processed if row.continued_by().is_some() => one.continued = 1,
         TransferState::Processed => one.processed = 1,
         TransferState::Held => one.held = 1,

@@ -94,7 +94,7 @@ pub(super) fn add_transfer(builder: &mut Builder, row: &Transfer, is_undelivered
     }
     add_flag(builder, Field::Failed, status.state.is_failure());
     add_flag(builder, Field::Undelivered, is_undelivered);
-    add_flag(builder, Field::AwaitsRun, row.awaited_run().is_some());
+    add_flag(builder, Field::AwaitsRun, row.awaits_run());
     for report in &row.steps {
         builder.add_term(Field::Step.hashed(report.kind.as_bytes()));
         // Rows from release 0.8 have their other names only here.

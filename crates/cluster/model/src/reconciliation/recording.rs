@@ -138,6 +138,20 @@ impl Transfer {
         &self.notes.facts
     }
 
+    /// Whether the file's own run has ended without a delivery, and has left it to a run that is set up to select it.
+    pub(crate) fn is_left_to_later_run(&self) -> bool {
+        let mut is_left = false;
+        for fact in self.facts() {
+            match &fact.kind {
+                FactKind::Arrived(_) | FactKind::Doubted(_) | FactKind::Truncated { .. } => return false,
+                FactKind::Ended(closure) => is_left = closure.kind.is_completion() && !closure.awaited.is_empty(),
+                FactKind::Owed(_) => is_left = false,
+                _ => {}
+            }
+        }
+        is_left
+    }
+
     pub(crate) fn last_fact_ms(&self) -> Option<u64> {
         self.facts().last().map(Fact::last_ms)
     }

@@ -190,6 +190,14 @@ impl Transfer {
         }
     }
 
+    /// Like [`Self::awaited_run`], but includes a file that its own route has only checked or moved.
+    pub fn awaits_run(&self) -> bool {
+        match self.mark() {
+            Some(_) => self.awaited_run().is_some(),
+            None => self.is_left_to_later_run() && self.standing().state == super::TransferState::Processed,
+        }
+    }
+
     /// Whether the file has a temporary name that nobody is going to change.
     pub fn is_helper_file(&self) -> bool {
         TemporaryNames::HELPERS.contain(self.path.file_name())
@@ -310,6 +318,10 @@ pub fn undelivered_kinds(state: &State) -> impl Fn(&Transfer) -> Option<Undelive
 
 /// Like [`Transfer::awaited_run`], with another reason if the file is gone.
 pub fn awaited_run(state: &State, row: &Transfer) -> Option<&'static str> {
+    // Steps may have replaced the contents of such a file.
+    if row.mark().is_none() {
+        return row.awaits_run().then_some("the file has passed its route, and waits for a schedule or a trigger file");
+    }
     let reason = row.awaited_run()?;
     Some(if state.has_live_contents(row.blob) {
         reason
