@@ -195,7 +195,9 @@ impl AnySchedule {
             return shared::remove(&self.client()?, &self.kind(), format).await;
         };
         self.check_own(account).await?;
-        let done = call(self.client()?.delete_route(account, Some(&self.kind())).await)?;
+        let client = self.client()?;
+        let done = call(client.delete_route(account, Some(&self.kind())).await)?;
+        super::queue::remark_on_work_of_removed_route(&client, Some(account)).await;
         answer(format, &done, |_| format!("the schedule {} of {account} was removed", self.name()))
     }
 }

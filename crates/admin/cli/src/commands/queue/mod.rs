@@ -32,7 +32,7 @@ use crate::watch;
 
 use bulk::Operation;
 pub(super) use stats::room_text;
-pub(super) use unfinished::{remark_on_events_of_account, remark_on_events_of_files};
+pub(super) use unfinished::{remark_on_events_of_account, remark_on_events_of_files, remark_on_work_of_removed_route};
 
 pub(super) async fn run(command: QueueCommand, format: Format) -> Result<()> {
     use QueueCommand as Q;

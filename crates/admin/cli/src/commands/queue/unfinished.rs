@@ -1,10 +1,10 @@
-//! Names the waiting work after an account was disabled or removed, or its files were deleted.
+//! Names the waiting work after an account was disabled or removed, or its routes or files were deleted.
 //!
 //! The change has already been made, so a failure to list the events is ignored.
 
 use std::collections::BTreeSet;
 
-use flotilla_api::{EventQuery, FileName};
+use flotilla_api::{EventQuery, FileName, TransferQuery};
 use flotilla_client::Client;
 
 use super::select;
@@ -17,6 +17,7 @@ fn file_events_of(account: &str) -> EventQuery {
 }
 
 pub(in crate::commands) async fn remark_on_events_of_account(client: &Client, account: &str) {
+    remark_on_awaited_runs(client, Some(account)).await;
     let ids = select::ids(client, file_events_of(account), usize::MAX, |_| {}).await.unwrap_or_default();
     let events = match ids.len() {
         0 => return,
@@ -24,6 +25,38 @@ pub(in crate::commands) async fn remark_on_events_of_account(client: &Client, ac
         count => format!("{count} unfinished events of this account will be held before they deliver"),
     };
     remark(&format!("{events}: see 'flotilla queue list --account {account}'"));
+}
+
+/// `account` is `None` for a shared route, whose members are no longer known.
+pub(in crate::commands) async fn remark_on_work_of_removed_route(client: &Client, account: Option<&str>) {
+    remark_on_awaited_runs(client, account).await;
+    let query = EventQuery { account: account.map(str::to_owned), limit: Some(1), ..file_events_of("") };
+    if client.events(&query).await.is_ok_and(|page| !page.items.is_empty()) {
+        remark(&format!(
+            "unfinished events keep their steps, and still deliver unless you cancel them: see 'flotilla queue list{}'",
+            account_flag(account)
+        ));
+    }
+}
+
+async fn remark_on_awaited_runs(client: &Client, account: Option<&str>) {
+    let query = TransferQuery {
+        account: account.map(str::to_owned),
+        state: Some("awaits-run".to_owned()),
+        limit: Some(1),
+        ..TransferQuery::default()
+    };
+    if client.transfers(&query).await.is_ok_and(|page| !page.items.is_empty()) {
+        remark(&format!(
+            "files wait for a schedule or a trigger, and stay undelivered until a run takes them: \
+             see 'flotilla transfer list --state awaits-run{}'",
+            account_flag(account)
+        ));
+    }
+}
+
+fn account_flag(account: Option<&str>) -> String {
+    account.map(|name| format!(" --account {name}")).unwrap_or_default()
 }
 
 /// Runs with several files are not counted, because their events have no path.

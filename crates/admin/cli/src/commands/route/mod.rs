@@ -95,6 +95,7 @@ pub(super) async fn run(command: RouteCommand, format: Format) -> Result<()> {
             let kind = which.full_kind();
             let Some(account) = which.owned.account else { return shared::remove(&client, &kind, format).await };
             let done = call(client.delete_route(&account, Some(&kind)).await)?;
+            super::queue::remark_on_work_of_removed_route(&client, Some(&account)).await;
             answer(format, &done, |_| format!("{account} no longer has a route for {kind}"))
         }
     }

@@ -99,6 +99,7 @@ async fn runs(client: &Client, kind: &str, account: Option<&str>, format: Format
 
 pub(in crate::commands) async fn remove(client: &Client, kind: &str, format: Format) -> Result<()> {
     let done = call(client.delete_shared_route(kind).await)?;
+    crate::commands::queue::remark_on_work_of_removed_route(client, None).await;
     answer(format, &done, |_| format!("the {} was removed", in_words(kind)))
 }
 
