@@ -232,5 +232,18 @@ async fn an_importers_file_moves_no_wave_back() {
     let wave = imported.replace("['old']", "['wave', 'old']") + "[groups.wave]\nflow = 'moved'\n";
     client.apply_configuration(&request(&wave)).await.unwrap();
     assert!(client.apply_configuration(&request(imported)).await.unwrap().changes.is_empty());
+
+    let job = |paused: bool, guard: &str| {
+        let schedule = format!("{{type = 'schedule', every = '1h', paused = {paused}}}");
+        format!(
+            "[accounts.acme.schedules.nightly]\nsteps = [{schedule}, {{type = 'select'}}, {guard} {{type = 'delete'}}]\n"
+        )
+    };
+    let guard = "{type = 'guard', same = ['contents']},";
+    client.apply_configuration(&request(&(wave + &job(false, guard)))).await.unwrap();
+    let again = client.apply_configuration(&request(&format!("{imported}{}", job(true, guard)))).await.unwrap();
+    assert!(again.changes.is_empty(), "{again:?}");
+    let refused = client.apply_configuration(&request(&format!("{imported}{}", job(true, "")))).await.unwrap_err();
+    assert!(format!("{refused:?}").contains("would lose its guard"), "{refused:?}");
     harness.stop().await;
 }

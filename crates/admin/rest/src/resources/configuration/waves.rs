@@ -28,6 +28,10 @@ fn variable_in<'a>(fields: &'a Fields, name: &str) -> Option<&'a str> {
     variables.find_map(|text| text.strip_prefix(name)?.strip_prefix('='))
 }
 
+fn step_of<'a>(fields: &'a Fields, kind: &str) -> Option<&'a Value> {
+    fields.get("steps")?.as_array()?.iter().find(|step| step["type"] == kind)
+}
+
 fn first_alias(fields: &Fields) -> Option<&Value> {
     fields.get("aliases")?.get(0)
 }
@@ -47,7 +51,7 @@ impl Planner<'_> {
         let is_old: BTreeMap<String, bool> = groups
             .map(|entry| (entry.item.name.clone(), entry.fields.get("flow").is_some_and(|flow| flow == "old")))
             .collect();
-        let mut count = 0;
+        let mut kept = BTreeSet::new();
         for entry in entries.iter_mut().filter(|entry| entry.item.section == Section::Accounts) {
             if let Some(doubt) = self.doubt_about_user(entry, &is_old) {
                 let remedy =
@@ -59,12 +63,39 @@ impl Planner<'_> {
                 );
             }
             self.check_unread_rules(entry);
-            count += usize::from(self.keep_wave(entry, &is_old));
+            if self.keep_wave(entry, &is_old) {
+                kept.insert(entry.item.name.clone());
+            }
         }
+        let count = kept.len();
         if count > 0 {
             self.report.warnings.push(format!(
                 "accounts that keep their wave or their own flow: {count}; to move one back, state its flow in the file"
             ));
+        }
+
+        kept.retain(|name| name.parse().is_ok_and(|name| self.state.settings_of(&name).flow() == Some(Flow::Moved)));
+        for entry in
+            entries.iter_mut().filter(|entry| matches!(entry.item.section, Section::Routes | Section::Schedules))
+        {
+            if entry.item.owner.as_ref().is_some_and(|owner| kept.contains(owner)) {
+                self.keep_processing(entry);
+            }
+        }
+    }
+
+    /// An importer pauses every schedule and writes no guard. For a moved account, that would stop its fetches and end its checks.
+    fn keep_processing(&mut self, entry: &mut Entry) {
+        let Some(stored) = self.fields(&entry.item) else { return };
+        if step_of(&stored, "guard").is_some() && step_of(&entry.fields, "guard").is_none() {
+            let remedy = "add the guard to the file, or leave this route out of it";
+            self.fail::<()>(entry, "", format!("the account has moved, and its route would lose its guard: {remedy}"));
+        }
+        if step_of(&stored, "schedule").is_some_and(|step| step["paused"] != true) {
+            let steps = entry.fields.get_mut("steps").and_then(Value::as_array_mut).into_iter().flatten();
+            for step in steps.filter(|step| step["type"] == "schedule").filter_map(Value::as_object_mut) {
+                step.remove("paused");
+            }
         }
     }
 
