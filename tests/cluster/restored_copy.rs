@@ -230,6 +230,10 @@ async fn a_restored_node_starts_only_after_its_original_has_stopped() -> Result<
         "{refused:?}"
     );
 
+    let (waived, _) = Backup::of(&original).await?.restore_folder(&["--run-pending-steps"], &[]).await?;
+    let waived_config = waived.cluster.nodes[0].config_file().display().to_string();
+    ensure!(flotilla(&["run", "--config", &waived_config])?.status.code() == Some(2));
+
     // The original refuses the inquiry, as it does after a change of its secret.
     let note = copy.cluster.nodes[0].dir.join("original.json");
     let mut members: serde_json::Value = serde_json::from_slice(&std::fs::read(&note)?)?;
@@ -248,6 +252,8 @@ async fn a_restored_node_starts_only_after_its_original_has_stopped() -> Result<
         .await?;
     std::fs::write(&note, members.to_string())?;
     original.cluster.nodes[0].kill()?;
+    let refused = flotilla(&["run", "--config", &waived_config])?;
+    ensure!(String::from_utf8_lossy(&refused.stderr).contains("has worked since this restore"), "{refused:?}");
     copy.cluster.start_node(0)?;
     copy.cluster.wait_ready(0).await?;
     ensure!(!note.exists());

@@ -194,7 +194,9 @@ fn fill(
     let state = restorable.state.state;
     absent.retain(|blob| state.contents.get(blob).is_some());
     if !options.is_stopped {
-        OriginalCluster::of(&state).leave_note(dir)?;
+        let mut original = OriginalCluster::of(&state);
+        original.runs_pending_steps = options.safeguards.waivers.runs_pending_steps;
+        original.leave_note(dir)?;
     }
     let inheritance = Inheritance { way: Way::Restore, state, log_index, secrets, audit_row: None, absent };
     let mut made = settle(options, dir, store, inheritance)?;

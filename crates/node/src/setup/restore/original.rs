@@ -32,6 +32,11 @@ pub(crate) struct OriginalCluster {
     members: Vec<(NodeId, String)>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     restored_ms: Option<u64>,
+    /// The operator has said that the original has done nothing since the backup.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) runs_pending_steps: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    was_seen_working: bool,
 }
 
 /// The service manager must not repeat this start, because one attempt would meet the original during an election or a restart.
@@ -47,6 +52,11 @@ pub(crate) enum WorkingOriginal {
          stop its cluster and start this node again, or delete original.json in the data folder if that cluster is unrelated"
     )]
     Unrecognised { address: String },
+    #[error(
+        "the original cluster has worked since this restore, so --run-pending-steps could deliver files twice: \
+         restore again into an empty folder, without that option"
+    )]
+    WaiverDisproved,
 }
 
 fn note_file(dir: &DataDir) -> PathBuf {
@@ -56,7 +66,13 @@ fn note_file(dir: &DataDir) -> PathBuf {
 impl OriginalCluster {
     pub(in crate::setup) fn of(state: &State) -> Self {
         let members = state.members.values().map(|member| (member.id, member.mesh_address.clone())).collect();
-        Self { cluster_id: format!("{:032x}", state.cluster().id), members, restored_ms: Some(now_ms()) }
+        Self {
+            cluster_id: format!("{:032x}", state.cluster().id),
+            members,
+            restored_ms: Some(now_ms()),
+            runs_pending_steps: false,
+            was_seen_working: false,
+        }
     }
 
     /// Finds a member that has a primary or knows of a promoted reserve, or else an unknown node at a member's address. `dir` may have
@@ -96,7 +112,13 @@ impl OriginalCluster {
         let Some(original) = dir.read_versioned::<Self>(&note_file(dir), FORMAT_VERSION)? else { return Ok(()) };
         let secrets = pki.load_secrets()?;
         if let Some(working) = original.find_working(dir, &secrets).await {
+            if matches!(working, WorkingOriginal::Recognised { .. }) && original.runs_pending_steps {
+                Self { was_seen_working: true, ..original }.leave_note(dir)?;
+            }
             return Err(working.into());
+        }
+        if original.was_seen_working {
+            return Err(WorkingOriginal::WaiverDisproved.into());
         }
         let now_ms = now_ms();
         if original.restored_ms.is_none_or(|at_ms| now_ms > at_ms.saturating_add(PROMPT_START_MS)) {
