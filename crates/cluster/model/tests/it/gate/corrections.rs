@@ -23,3 +23,21 @@ fn a_second_correction_withdraws_every_earlier_version_that_is_still_open() {
         assert!(state.queue.events().is_empty(), "an earlier version can still be retried");
     }
 }
+
+#[test]
+fn a_checked_payment_awaits_its_schedule_until_it_is_deleted() {
+    for has_schedule in [false, true] {
+        let mut state = cluster(vec![action(ActionKind::Guard)]);
+        let steps = vec![action(ActionKind::Schedule), action(ActionKind::Select), send()];
+        apply(&mut state, has_schedule.then(|| route("a", "file.scheduled.s", steps)));
+        let awaits_run =
+            |state: &State| transfers::awaited_run(state, state.transfer(TransferId(1)).unwrap()).is_some();
+        let id = payment(&mut state, 1);
+        assert!(!awaits_run(&state));
+        ended(&mut state, id, WorkEnd::Done);
+        assert_eq!(awaits_run(&state), has_schedule);
+
+        apply(&mut state, [RemoveFile { account: name("a"), path: path("pay1"), expected: None }.into()]);
+        assert!(!awaits_run(&state));
+    }
+}
