@@ -236,7 +236,7 @@ async fn an_importers_file_moves_no_wave_back() {
     let job = |paused: bool, guard: &str| {
         let schedule = format!("{{type = 'schedule', every = '1h', paused = {paused}}}");
         format!(
-            "[accounts.acme.schedules.nightly]\nsteps = [{schedule}, {{type = 'select'}}, {guard} {{type = 'delete'}}]\n"
+            "[schedules.acme.nightly]\nsteps = [{schedule}, {{type = 'select'}}, {guard} {{type = 'delete'}}]\n"
         )
     };
     let guard = "{type = 'guard', same = ['contents']},";
