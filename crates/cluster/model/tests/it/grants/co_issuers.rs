@@ -1,6 +1,6 @@
 //! Links, join tokens, addresses and requests that a colleague has made with a credential from a leaver.
 
-use super::leavers::{bobs_token, made_by};
+use super::leavers::{bobs_token, made_by, removal};
 use super::*;
 
 fn disabling(who: &str) -> Command {

@@ -112,7 +112,7 @@ fn a_leavers_address_gets_no_link_until_somebody_confirms_it() {
     assert!(works(&state));
 }
 
-fn removal(who: &str) -> Command {
+pub(super) fn removal(who: &str) -> Command {
     RemoveAdministrator { name: name(who) }.into()
 }
 
