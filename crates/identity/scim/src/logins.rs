@@ -119,18 +119,18 @@ impl Provisioner<'_> {
         side: Side,
         person: &Person,
     ) -> Result<AccountName, AdmissionError> {
-        let admitted = self.source.admit(log, side, person).await;
-        if matches!(admitted, Err(AdmissionError::Refused(Refusal::NoGroup))) && !person.groups.is_empty() {
-            let state = log.latest().await.map_err(|_| AdmissionError::NotRecorded)?.state;
-            let commands = match side {
-                Side::Administrators => self.without_administrator(&state, &person.id),
-                Side::Partners => self.without_partner(&state, &person.id),
-            };
-            for command in commands {
-                commit(log, command).await.map_err(|_| AdmissionError::NotRecorded)?;
-            }
+        let state = log.view().state;
+        let mut commands = Vec::new();
+        if self.source.role(person).is_none() {
+            commands.extend(self.without_administrator(&state, &person.id));
         }
-        admitted
+        if matches!(self.source.partner(&state, person), Err(Refusal::NoGroup)) {
+            commands.extend(self.without_partner(&state, &person.id));
+        }
+        for command in commands.into_iter().filter(|_| !person.groups.is_empty()) {
+            commit(log, command).await.map_err(|_| AdmissionError::NotRecorded)?;
+        }
+        self.source.admit(log, side, person).await
     }
 
     /// Okta reports no change of a deactivated user's groups. A login without any mapped group shows nothing, as its claim may be off.
