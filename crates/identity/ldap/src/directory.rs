@@ -190,7 +190,8 @@ impl Directory {
         };
         let wanted = [&[self.name_attribute(), self.key_attribute()], attributes(kind)].concat();
         let found = match connection.search(base, scope, filter, &wanted).await {
-            Err(ConnectionError::Refused { code: NO_SUCH_OBJECT, .. }) if matches!(who, PersonQuery::Identified(_)) => {
+            // A missing base is a fault of the settings, and must not make leavers of everybody.
+            Err(ConnectionError::Refused { code: NO_SUCH_OBJECT, .. }) if base != self.settings.base_dn => {
                 return Ok(None);
             }
             found => found?,
