@@ -2,7 +2,7 @@
 
 use flotilla_api::ClusterStatus;
 use flotilla_model::grants::{
-    administers, credentials_left_by, kept_credentials, kept_in_words, left_by, remedies_after,
+    administers, credentials_left_by, kept_credentials, kept_in_words, left_by, remedies_after, restored_by_source,
 };
 use flotilla_model::reviews::LoginName;
 use flotilla_model::{AccountName, LaneName, NodeId, State};
@@ -13,6 +13,10 @@ pub(super) const SUBJECTS_MAX: usize = 10;
 /// The notices, keyed by the value of `?done=`.
 const NOTICES: &[(&str, &str)] = &[
     ("account-removed", "The account was removed."),
+    (
+        "account-returns",
+        "The account was removed, but its directory or provider can create it again, enabled. Remove the person there.",
+    ),
     ("account-saved", "The account was saved."),
     ("integration-saved", "The integration was saved. Test it now."),
     ("integration-removed", "The integration was removed."),
@@ -42,6 +46,10 @@ const NOTICES: &[(&str, &str)] = &[
     ("administrator-enabled", "The administrator can log in again."),
     ("administrator-made", "The administrator was added."),
     ("administrator-removed", "The administrator was removed."),
+    (
+        "administrator-returns",
+        "The administrator was removed, but their directory or provider can add them again, enabled. Remove them there.",
+    ),
     ("administrator-saved", "The role was changed."),
     ("administrator-unlocked", "The administrator can log in again."),
     ("approval-applied", "The request is approved, and the change was made."),
@@ -150,9 +158,14 @@ fn kept_remark(name: &str, subject: &str, state: &State, reader: &str) -> Option
     let subject = AccountName::parse(subject).ok()?;
     let is_partner = matches!(name, "account-saved" | "login-saved");
     let may_read = administers(state, reader, is_partner.then_some(state.partners.account_of(&subject)));
-    let is_leaver = matches!(name, "administrator-disabled" | "administrator-removed" | "provider-removed");
+    let is_leaver = matches!(
+        name,
+        "administrator-disabled" | "administrator-removed" | "administrator-returns" | "provider-removed"
+    );
     let has_remedies = is_leaver || name == "administrator-saved";
-    let remedies = if has_remedies && may_read { remedies_after(state, subject.as_str()) } else { Vec::new() };
+    let mut remedies = if has_remedies && may_read { remedies_after(state, subject.as_str()) } else { Vec::new() };
+    let saved = state.administrators.get(&subject).filter(|_| name == "administrator-saved" && may_read);
+    remedies.extend(saved.and_then(|row| restored_by_source(&subject, &row.password)));
     let kept = match name {
         _ if is_partner => kept_in_words(&kept_credentials(state, &LoginName::Partner(subject))),
         "password-reset" => kept_in_words(&kept_credentials(state, &LoginName::Administrator(subject))),

@@ -265,6 +265,7 @@ async fn add(connection: &ConnectionArguments, name: &str, arguments: &AccountAr
 async fn remove(connection: &ConnectionArguments, name: &str, format: Format) -> Result<()> {
     let client = connect(connection)?;
     let done = call(client.delete_account(name).await)?;
+    super::added::remark_on_kept(&done);
     super::file_archive::remark_on_files_of(&client, name).await;
     super::queue::remark_on_events_of_account(&client, name).await;
     answer(format, &done, |_| format!("account {name} removed"))

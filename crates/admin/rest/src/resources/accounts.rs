@@ -115,11 +115,20 @@ fn remedies(before: &State, after: &State, name: &AccountName) -> Vec<String> {
     let mut remedies = login_state::refusals(after, name);
     remedies.extend(after.hidden_share_warnings(name));
     remedies.extend(after.left_memory_warning(before, name));
+    if before.partners.accounts().contains(name)
+        && before.settings_of(name).groups() != after.settings_of(name).groups()
+    {
+        remedies.extend(warning_of_source(after, name));
+    }
     if !omits_rules_of_group(before, name) && omits_rules_of_group(after, name) {
         remedies
             .push(format!("the rights of {name} replace all rules of its groups: repeat those that must still apply"));
     }
     remedies
+}
+
+fn warning_of_source(state: &State, name: &AccountName) -> Option<String> {
+    flotilla_model::grants::restored_by_source(name, &state.partners.accounts().get(name)?.password)
 }
 
 /// Whether the account has its own rules, but none for a folder for which one of its groups has a rule.
@@ -277,10 +286,13 @@ pub async fn remove(
 ) -> Result<web::Json<Done>, ApiError> {
     let name = name_in_path(&name)?;
     let row = VersionedRow::Account(name.clone());
+    let warning = warning_of_source(&admin.view().state, &name);
     let command = Command::Partners(RemoveAccount { name });
     settings_check::check_removal(&admin, &command).await?;
     let command = if_version(row, expected_version, command);
-    Ok(done(&admin.change(&caller, command).await?))
+    let mut response = done(&admin.change(&caller, command).await?);
+    response.remedies.extend(warning);
+    Ok(response)
 }
 
 pub(super) fn find<'a>(state: &'a State, name: &AccountName) -> Result<&'a Account, ApiError> {

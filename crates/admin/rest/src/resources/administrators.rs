@@ -161,6 +161,12 @@ fn with_remedies(
         response.document.still_valid.retain(|left| !earlier.contains(left));
         response.document.remedies = flotilla_model::grants::remedies_after(&admin.view().state, name.as_str());
     }
+    let changed_role = former.administrators.get(name).filter(|row| change.role.is_some_and(|role| role != row.role));
+    let kept = changed_role.and(admin.view().state.administrators.get(name).cloned());
+    response
+        .document
+        .remedies
+        .extend(kept.and_then(|row| flotilla_model::grants::restored_by_source(name, &row.password)));
     response
 }
 
@@ -311,8 +317,10 @@ pub async fn remove(
     let row = VersionedRow::Administrator(name.clone());
     let command =
         if_version(row, expected_version, Command::Administrators(RemoveAdministrator { name: name.clone() }));
-    let response = done(&admin.change(&caller, command).await?);
-    Ok(with_left(&admin, name.as_str(), response))
+    let former = admin.view().state.administrators.get(&name).cloned();
+    let mut response = with_left(&admin, name.as_str(), done(&admin.change(&caller, command).await?));
+    response.remedies.extend(former.and_then(|row| flotilla_model::grants::restored_by_source(&name, &row.password)));
+    Ok(response)
 }
 
 /// Adds the credentials that a leaver has set for others to the response.

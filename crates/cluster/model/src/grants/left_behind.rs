@@ -217,6 +217,15 @@ pub fn dormant_makers(state: &State) -> Vec<String> {
     dormant.map(|row| row.name.to_string()).filter(has_set_any).collect()
 }
 
+/// The warning for a removal, or a change of role or groups, that the login's directory or provider is going to undo.
+pub fn restored_by_source(name: &AccountName, password: &crate::Password) -> Option<String> {
+    let source = &password.directory_person().filter(|person| !person.is_gone)?.directory;
+    Some(format!(
+        "{source} decides about {name}, and undoes this at the next login or refresh, also for a person who was disabled: \
+         make the change there, or keep {name} here and disabled"
+    ))
+}
+
 /// The administrators who have lost their role in one change, such as the removal of their provider.
 pub fn leavers_between(former: &State, state: &State) -> Vec<String> {
     let names = former.administrators.values().map(|row| row.name.to_string());

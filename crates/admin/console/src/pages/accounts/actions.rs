@@ -29,8 +29,9 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 struct Nothing {}
 
 async fn remove(Form { visitor, fields: Nothing {} }: Form<Nothing>, name: Name) -> Answer {
-    accounts::remove(visitor.admin.clone(), visitor.administer()?, name, IfMatch(None)).await?;
-    Ok(see_other(&format!("{PATH}?done=account-removed")))
+    let done = accounts::remove(visitor.admin.clone(), visitor.administer()?, name, IfMatch(None)).await?;
+    let notice = if done.remedies.is_empty() { "account-removed" } else { "account-returns" };
+    Ok(see_other(&format!("{PATH}?done={notice}")))
 }
 
 #[derive(Deserialize)]

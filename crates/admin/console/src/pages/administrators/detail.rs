@@ -141,8 +141,12 @@ async fn act(
             second_factor::reset(admin, administer, of).await.map(|_| "second-factor-reset")?
         }
         AdministratorAction::Remove => {
+            let state = admin.view().state;
+            let row = name.parse().ok().and_then(|name| state.administrators.get(&name));
+            let returns = row.and_then(|row| row.password.directory_person()).is_some_and(|person| !person.is_gone);
             administrators::remove(admin, administer, of, IfMatch(None)).await?;
-            return Ok(see_other(&format!("{PATH}?done=administrator-removed:{name}")));
+            let notice = if returns { "administrator-returns" } else { "administrator-removed" };
+            return Ok(see_other(&format!("{PATH}?done={notice}:{name}")));
         }
     };
     Ok(see_other(&of_name(&name, done)))
