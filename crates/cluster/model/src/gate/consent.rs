@@ -19,7 +19,8 @@ use crate::state::State;
 use crate::transfers::transfers_of_run;
 
 const LINES_MAX: usize = 10;
-/// Bounds the work of one release. A further twin stays open, and is held if it comes second.
+/// These bound the work of one release. A further twin stays open, and is held if it comes second.
+const EXAMINED_MAX: usize = 10_000;
 const WITHDRAWN_MAX: usize = 100;
 
 /// The deliveries that the release of a held event would repeat.
@@ -312,7 +313,8 @@ fn open_twins(state: &State, event: &EventRecord, held: &[TransferId], named: Op
     {
         let is_correction =
             |other: &TransferId| *other < own && gate.is_guarded(*other) && !gate.are_lookalikes(own, *other);
-        twins.extend(gate.twins_of(own).into_iter().filter(is_correction));
+        let family = gate.families_of(own).flat_map(|first| [first].into_iter().chain(gate.members(first)));
+        twins.extend(family.take(EXAMINED_MAX).filter(is_correction));
     }
     let is_open = |twin: &TransferId| {
         let is_own = gate.standings.get(twin).is_some_and(|row| {

@@ -74,11 +74,9 @@ fn a_download_counts_although_its_file_was_renamed_before_the_record() {
     for (from, to, new_path) in [("out/x", "out/x.done", "out/x.done"), ("out", "done", "done/x")] {
         for (blob, batches) in [(1, &[&[0, 1][..]][..]), (1, &[&[0], &[1]]), (1, &[&[1], &[0]]), (2, &[&[0, 1]])] {
             let mut state = three_nodes();
+            state.apply(&begin()).unwrap();
             let upgrade = state.use_formats(Release::newest(), "", CREATED_MS);
-            crate::automation::apply(
-                &mut state,
-                [begin(), upgrade, stored("b", "out/x", 1, 1), relocate("b", from, to)],
-            );
+            crate::automation::apply(&mut state, [upgrade, stored("b", "out/x", 1, 1), relocate("b", from, to)]);
             let rename = Activity {
                 kind: ActivityKind::Rename,
                 target: Some(to.to_owned()),

@@ -206,7 +206,7 @@ fn the_lost_period_of_a_restore_can_be_extended_without_moving_the_time() {
     recovery::extend_lost_period(&mut state, started_ms);
 
     assert_eq!(recovery::guards_doubt(&state).map(|doubt| doubt.continued_ms), Some(started_ms));
-    assert_eq!(state.runs.counters().get(&(name("a"), "{counter:4}".to_owned())), Some(&1007));
+    assert_eq!(state.runs.counters().get(&(name("a"), "{counter:4}".to_owned())), Some(&1127));
     assert_eq!(state.clock_ms(), restored_ms);
 }
 

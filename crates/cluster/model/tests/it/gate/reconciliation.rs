@@ -394,6 +394,7 @@ fn a_stopped_repetition_does_not_tell_the_sender_that_its_file_is_undelivered() 
     let mail = RunChange::NoteMail { about: again, person: crate::outcomes::clerk() };
     let notifier = arrives(&mut state, "other", 2);
     change(&mut state, notifier, mail);
+    ended(&mut state, notifier, WorkEnd::Done);
     let rejection = EventAction::Reject(decision(&state, again, 0));
     decide(&mut state, again, rejection);
 
