@@ -48,6 +48,7 @@ fn receiver_at(destination: &Addressee) -> Option<Receiver> {
         Addressee::Program(_) => Some(Receiver::Host),
         // The answer "it happened" does not name an account that the step had yet to find.
         Addressee::Account(_) | Addressee::Undecided => Some(Receiver::Customer),
+        Addressee::Mailbox => Some(Receiver::Reader),
         _ => None,
     }
 }
@@ -155,12 +156,15 @@ impl World {
             let settled = || self.settlements.iter().filter(|one| one.file == file && one.receiver == receiver);
             let invented = settled().filter(|one| one.is_confirmed && !one.has_arrived).count();
             let denied = settled().filter(|one| !one.is_confirmed && one.has_arrived).count();
+            // A shared folder is reported as the sender's mailbox, which also counts a file that has only been checked.
+            let kept = self.checks.iter().filter(|one| **one == file && receiver == Receiver::Reader).count();
             let agrees = if scrutiny == Scrutiny::Exact {
-                (reported + denied..=reported + denied + unknown).contains(&(arrived + renewed + invented))
+                let counted = arrived + renewed + invented;
+                reported + denied <= counted + kept && counted <= reported + denied + unknown
             } else {
                 // A recovery may also have undone a wrong answer.
                 let forgotten = self.ledger.forgotten_arrivals(file, receiver);
-                reported <= arrived + renewed + invented && arrived <= reported + unknown + denied + forgotten
+                reported <= arrived + renewed + invented + kept && arrived <= reported + unknown + denied + forgotten
             };
             agrees && once <= there().count() as u64
         })

@@ -188,6 +188,10 @@ impl Draw {
 
     fn receiver(&mut self, world: &World) -> Option<Action> {
         let receiver = self.one_of(world.setup.flow.receivers());
+        // The reader has no outages, and collects without an action.
+        if receiver == Receiver::Reader {
+            return None;
+        }
         if receiver == Receiver::Customer {
             if let Some((_, file)) = world.ledger.arrivals.last().filter(|_| self.random.random_ratio(1, 3)) {
                 return Some(Action::Operator(OperatorAction::Resend(*file, receiver)));

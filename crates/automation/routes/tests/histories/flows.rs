@@ -23,6 +23,8 @@ pub(crate) enum Flow {
     Program,
     /// Like `OneSite`, after a scanner that refuses every third file.
     Scanned,
+    /// The route copies each guarded payment into a shared folder, from which another account collects it.
+    SharedCopies,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,6 +38,8 @@ pub(crate) enum Receiver {
     Host,
     Warehouse,
     Customer,
+    /// The account that collects from shared folders.
+    Reader,
 }
 
 pub(crate) const HOUR_MS: u64 = 3_600_000;
@@ -46,7 +50,7 @@ pub(crate) const CUSTOMER_NUMBER: &str = "number=7";
 type KindRoute = (KindPattern, Vec<Step>);
 
 impl Flow {
-    pub(crate) const ALL: [Self; 8] = [
+    pub(crate) const ALL: [Self; 9] = [
         Self::OneSite,
         Self::TwoSites,
         Self::Batch,
@@ -55,10 +59,16 @@ impl Flow {
         Self::Statements,
         Self::Program,
         Self::Scanned,
+        Self::SharedCopies,
     ];
 
     pub(crate) fn is_guarded(self) -> bool {
-        matches!(self, Self::OneSite | Self::TwoSites | Self::Batch | Self::Program | Self::Scanned)
+        !matches!(self, Self::Triggers | Self::Versions | Self::Statements)
+    }
+
+    /// The folder that each sender shares with the reader.
+    pub(crate) fn shared_folder(self) -> Option<&'static str> {
+        (self == Self::SharedCopies).then_some("out")
     }
 
     pub(crate) fn receivers(self) -> &'static [Receiver] {
@@ -66,6 +76,7 @@ impl Flow {
             Self::OneSite | Self::Triggers | Self::Versions | Self::Program | Self::Scanned => &[Receiver::Host],
             Self::TwoSites | Self::Batch => &[Receiver::Host, Receiver::Warehouse],
             Self::Statements => &[Receiver::Customer],
+            Self::SharedCopies => &[Receiver::Reader],
         }
     }
 
@@ -105,6 +116,7 @@ impl Flow {
             Self::Triggers => "send site=host name='PAY.IN(+1)' trigger='PAY.GO(+1)' trigger_lines=GO",
             Self::Versions => "send site=host folder={account} replaces=true",
             Self::Statements => "publish variable=number={part:2} folder=out",
+            Self::SharedCopies => "copy folder=out",
         };
         steps(&[delivery, "afterwards original=delete", "on-failure", "notify mail=relay to=desk@bank.example"])
     }
@@ -139,6 +151,7 @@ impl Receiver {
             Self::Host => "host",
             Self::Warehouse => "warehouse",
             Self::Customer => "customer",
+            Self::Reader => "reader",
         }
     }
 }

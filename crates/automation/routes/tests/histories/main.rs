@@ -11,6 +11,7 @@
 //! | `operators`, `requests`, `administration` | decisions, their late approval, and changes of the configuration |
 //! | `recoveries`, `late_files` | saved states, and the ways back from them |
 //! | `worker`, `sending` | the commands of steps, and the sites |
+//! | `shares` | the shared folders, and the account that collects from them |
 //! | `rules`, `ledger`, `reporting`, `states` | the rules, and their checks of arrivals, of missing files and of the transfer log |
 //! | `balances` | the reconciliation, compared with the counts of the receivers |
 //! | `answers` | the outcomes that senders are told |
@@ -42,6 +43,7 @@ mod requests;
 mod rules;
 mod sending;
 mod setup;
+mod shares;
 mod states;
 mod uploads;
 mod worker;
@@ -108,7 +110,7 @@ fn without_the_gate_the_draw_breaks_the_rules_and_shrinks_each_failure() {
     for (rule, flow) in [
         (Rule::NoRepetition, Flow::Batch),
         (Rule::NoTwin, Flow::OneSite),
-        (Rule::NoReplacedFile, Flow::OneSite),
+        (Rule::NoReplacedFile, Flow::SharedCopies),
         (Rule::NoContinuation, Flow::OneSite),
         (Rule::NoWithdrawnFile, Flow::OneSite),
         (Rule::NoFileOfStoppedSender, Flow::OneSite),

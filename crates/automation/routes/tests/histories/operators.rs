@@ -91,9 +91,11 @@ impl World {
             // An account with quarantined files cannot be removed.
             OperatorAction::ReplaceSender(_) if !self.state.files.quarantine().is_empty() => {}
             OperatorAction::ReplaceSender(sender) => {
+                self.share_folders_of(&Vec::from_iter(Sender::ALL.into_iter().filter(|other| *other != sender)));
                 self.remove_account(sender.account());
                 self.stop_files_of(sender);
                 self.add_sender(sender);
+                self.share_folders_of(&Sender::ALL);
             }
             OperatorAction::RemoveCustomer if self.has_customer() => self.remove_account(self.customer()),
             OperatorAction::AddCustomer if !self.has_customer() => {
@@ -130,7 +132,7 @@ impl World {
         self.propose(PartnerCommand::PutAccount(change)).unwrap();
     }
 
-    fn add_account(&mut self, name: AccountName, setting: StoredSetting) {
+    pub(crate) fn add_account(&mut self, name: AccountName, setting: StoredSetting) {
         let password = Some(Password::Hash("$argon2id$".to_owned()));
         self.put_account(PutAccount { password, settings: vec![setting], ..PutAccount::new(name, self.now_ms) });
     }
@@ -199,7 +201,8 @@ impl World {
             arrivals: self.ledger.arrivals.len(),
             files: self.files_of(event),
             receivers: receiver_of(event).map_or_else(|| self.setup.flow.receivers().to_vec(), |one| vec![one]),
-            earlier_copy: earlier_copy(event),
+            // A twin in a shared folder is shown even if the hold has another reason.
+            earlier_copy: earlier_copy(event).or_else(|| gate::earlier_copies(&self.state, event).withdrawable),
             warns_of_trigger: self.state.runs.hold(event.id).is_some_and(|hold| hold.reason.contains("may follow")),
             has_arrived: false,
             is_file_missing: false,

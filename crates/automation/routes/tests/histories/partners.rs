@@ -69,10 +69,11 @@ impl World {
         }
     }
 
-    /// The first name of a file in its sender's folders.
+    /// The first name of a file in its sender's folders. Senders leave the copies in `out` alone, because no guard watches that folder.
     pub(crate) fn place_of(&self, file: FileNumber) -> Option<(Sender, FilePath)> {
         let sender = self.ledger.find(file)?.sender;
-        self.listing(&sender.account()).into_iter().find(|(_, found)| *found == file).map(|(path, _)| (sender, path))
+        let mut names = self.listing(&sender.account()).into_iter();
+        names.find(|(path, found)| *found == file && !path.as_str().starts_with("out/")).map(|(path, _)| (sender, path))
     }
 
     fn file_at(&self, sender: Sender, path: &FilePath) -> Option<FileNumber> {

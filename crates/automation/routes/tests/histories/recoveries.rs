@@ -188,8 +188,9 @@ impl World {
         for reference in holders.collect::<Vec<_>>() {
             drop(self.propose(RemoveUnavailable { reference }));
         }
-        while let Some((sender, path)) = self.place_of(file) {
-            self.propose(RemoveFile { account: sender.account(), path, expected: None }).unwrap();
+        let account = self.ledger.file(file).sender.account();
+        for (path, _) in self.listing(&account).into_iter().filter(|(_, other)| *other == file) {
+            self.propose(RemoveFile { account: account.clone(), path, expected: None }).unwrap();
         }
     }
 }

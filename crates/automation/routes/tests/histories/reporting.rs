@@ -32,6 +32,7 @@ impl World {
         self.continue_stalled_runs();
         while !self.requests.waiting.is_empty() {
             self.approve_oldest();
+            self.collect_from_shares();
         }
         Sender::ALL.into_iter().for_each(|sender| self.operate(OperatorAction::ResumeLane(sender)));
         self.work_until_idle();

@@ -75,7 +75,9 @@ impl World {
         let is_leased =
             self.state.queue.events().get(&id).is_some_and(|row| matches!(row.state, EventState::Leased(_)));
         let Some(mut worker) = self.workers.remove(&id).filter(|_| is_leased) else { return };
-        match self.next_move(&mut worker) {
+        let advanced = self.next_move(&mut worker);
+        self.collect_from_shares();
+        match advanced {
             Ok(Advance::WithinStep) => {}
             Ok(Advance::EndsStep) => {
                 worker.report(StepResult::Succeeded { detail: String::new() }, self.node(), self.now_ms);
@@ -139,7 +141,8 @@ impl World {
     fn run_step(&mut self, worker: &mut Worker, step: &StepChange, values: &Placeholders<'_>) -> Advanced {
         let paths = || Naming::of(step, values.files.len()).paths(values).map_err(failure);
         match step {
-            StepChange::When(_) | StepChange::Schedule(_) | StepChange::Checksum(_) => {}
+            StepChange::When(_) | StepChange::Schedule(_) => {}
+            StepChange::Checksum(_) => self.checks.push(number_of(values.files[0].file.blob)),
             StepChange::Guard(guard) => {
                 self.change(worker, RunChange::Guard(Box::new(guard_check(&self.state, guard, values, self.now_ms))))?;
                 // A guard with a full memory judges its files after the release.
@@ -165,6 +168,10 @@ impl World {
                     let files = publish.places(&self.state, values).into_iter().collect::<Result<_, _>>();
                     self.publish(worker, RunChange::Publish { files: files.map_err(failure)?, starts_route: false })?;
                 }
+            }
+            StepChange::Copy(CopyStep(copy)) if copy.account.is_none() => {
+                let change = RunChange::Place { account: None, paths: paths()?, moves: false, replaces: copy.replaces };
+                self.copy_to_share(worker, change)?;
             }
             // A resend of a statement.
             StepChange::Copy(CopyStep(copy)) => {
@@ -206,17 +213,22 @@ impl World {
             self.ledger.note_arrival(*file, Receiver::Customer, path, &self.ledger.bars(*file, self.now_ms));
             self.ledger.file_mut(*file).confirmed_by.insert(Receiver::Customer);
         }
-        for (path, file) in after.iter().filter(|_| after == before) {
-            let entry = self.state.file(&self.customer(), path).unwrap();
-            if entry.arrived_ms == self.state.clock_ms() && self.files_of(&worker.event).contains(file) {
-                self.renewals.push(*file);
-                break;
-            }
+        if after == before {
+            self.note_renewal(worker, &self.customer());
         }
         for (_, file) in before.iter().filter(|name| !after.contains(name)) {
             self.ledger.violate(Rule::UncollectedFileIsKept, *file);
         }
         Ok(())
+    }
+
+    /// Call this after a step that has added no name. It may have written its file over an earlier copy.
+    pub(crate) fn note_renewal(&mut self, worker: &Worker, account: &AccountName) {
+        let renewed = self.listing(account).into_iter().find(|(path, file)| {
+            let entry = self.state.file(account, path).unwrap();
+            entry.arrived_ms == self.state.clock_ms() && self.files_of(&worker.event).contains(file)
+        });
+        self.renewals.extend(renewed.map(|(_, file)| file));
     }
 
     pub(crate) fn change(&mut self, worker: &Worker, change: RunChange) -> Result<(), WorkEnd> {

@@ -15,6 +15,7 @@ use crate::requests::Requests;
 use crate::rules::Cause;
 use crate::sending::Sites;
 use crate::setup::{START_MS, Setup};
+use crate::shares::SharedName;
 use crate::worker::Worker;
 
 /// A node repeats a proposal for this long.
@@ -32,8 +33,12 @@ pub(crate) struct World {
     pub(crate) ledger: Ledger,
     /// The settlements of lost periods are included.
     pub(crate) settlements: Vec<Settlement>,
-    /// The files that were published over their own earlier copy, which gives the customer no further name.
+    /// The files that were published over their own earlier copy, which gives their receiver no further name.
     pub(crate) renewals: Vec<FileNumber>,
+    /// One entry for each run that has only checked its file.
+    pub(crate) checks: Vec<FileNumber>,
+    /// The reader keeps these names through a recovery.
+    pub(crate) collected: BTreeSet<SharedName>,
     pub(crate) answers: Answers,
     pub(crate) past: Past,
     pub(crate) workers: BTreeMap<EventId, Worker>,
@@ -66,6 +71,8 @@ impl World {
             ledger: Ledger::new(setup.flow),
             settlements: Vec::new(),
             renewals: Vec::new(),
+            checks: Vec::new(),
+            collected: BTreeSet::new(),
             answers: Answers::default(),
             past: Past::default(),
             workers: BTreeMap::new(),
@@ -76,6 +83,7 @@ impl World {
         world.start_node();
         world.operate(OperatorAction::AddCustomer);
         Sender::ALL.into_iter().for_each(|sender| world.add_sender(sender));
+        world.add_reader();
         world.accepted.clear();
         world
     }
@@ -134,6 +142,7 @@ impl World {
             }
             Action::AnswerLost(file) => self.propose_again(file),
         }
+        self.collect_from_shares();
     }
 
     /// No worker moves in between, because the ledger knows only the true time.
