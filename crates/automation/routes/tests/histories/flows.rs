@@ -25,6 +25,8 @@ pub(crate) enum Flow {
     Scanned,
     /// The route copies each guarded payment into a shared folder, from which another account collects it.
     SharedCopies,
+    /// The folder for uploads is shared, so only the guard keeps a payment from the other account.
+    SharedUploads,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,7 +52,7 @@ pub(crate) const CUSTOMER_NUMBER: &str = "number=7";
 type KindRoute = (KindPattern, Vec<Step>);
 
 impl Flow {
-    pub(crate) const ALL: [Self; 9] = [
+    pub(crate) const ALL: [Self; 10] = [
         Self::OneSite,
         Self::TwoSites,
         Self::Batch,
@@ -60,6 +62,7 @@ impl Flow {
         Self::Program,
         Self::Scanned,
         Self::SharedCopies,
+        Self::SharedUploads,
     ];
 
     pub(crate) fn is_guarded(self) -> bool {
@@ -68,7 +71,11 @@ impl Flow {
 
     /// The folder that each sender shares with the reader.
     pub(crate) fn shared_folder(self) -> Option<&'static str> {
-        (self == Self::SharedCopies).then_some("out")
+        match self {
+            Self::SharedCopies => Some("out"),
+            Self::SharedUploads => Some("in"),
+            _ => None,
+        }
     }
 
     pub(crate) fn receivers(self) -> &'static [Receiver] {
@@ -76,7 +83,7 @@ impl Flow {
             Self::OneSite | Self::Triggers | Self::Versions | Self::Program | Self::Scanned => &[Receiver::Host],
             Self::TwoSites | Self::Batch => &[Receiver::Host, Receiver::Warehouse],
             Self::Statements => &[Receiver::Customer],
-            Self::SharedCopies => &[Receiver::Reader],
+            Self::SharedCopies | Self::SharedUploads => &[Receiver::Reader],
         }
     }
 
@@ -117,6 +124,7 @@ impl Flow {
             Self::Versions => "send site=host folder={account} replaces=true",
             Self::Statements => "publish variable=number={part:2} folder=out",
             Self::SharedCopies => "copy folder=out",
+            Self::SharedUploads => return Vec::new(),
         };
         steps(&[delivery, "afterwards original=delete", "on-failure", "notify mail=relay to=desk@bank.example"])
     }

@@ -111,6 +111,7 @@ fn without_the_gate_the_draw_breaks_the_rules_and_shrinks_each_failure() {
         (Rule::NoRepetition, Flow::Batch),
         (Rule::NoTwin, Flow::OneSite),
         (Rule::NoReplacedFile, Flow::SharedCopies),
+        (Rule::NoTwin, Flow::SharedUploads),
         (Rule::NoContinuation, Flow::OneSite),
         (Rule::NoWithdrawnFile, Flow::OneSite),
         (Rule::NoFileOfStoppedSender, Flow::OneSite),

@@ -103,6 +103,7 @@ impl World {
         if self.store(sender, stored, way).is_err() || way != Way::Renamed {
             return;
         }
+        self.collect_from_shares();
         self.move_or_copy(file, path_of(path), Cause::Move);
         // A batch has to leave its files in the folder until the schedule runs.
         let should_be_free = is_for_delivery(&path_of(path)) && self.setup.flow != Flow::Batch;
@@ -138,7 +139,9 @@ impl World {
         let file = number_of(stored.blob);
         self.ledger.add_file(file, sender, stored.sha256.0[0], transfer);
         // An imported file has no transfer.
-        if way != Way::Imported {
+        if way == Way::Imported {
+            self.note_imported_name(file);
+        } else {
             self.ledger.check_number(file);
         }
         if matches!(way, Way::Cancelled | Way::Imported) {

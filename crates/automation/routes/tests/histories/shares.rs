@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 use flotilla_model::*;
 
 use crate::action::FileNumber;
-use crate::flows::{Receiver, Sender};
+use crate::flows::{Flow, Receiver, Sender};
+use crate::rules::{Cause, Rule};
 use crate::worker::Worker;
 use crate::world::World;
 
@@ -65,16 +66,32 @@ impl World {
 
     /// Pays each readable file whose name is new to the reader.
     pub(crate) fn collect_from_shares(&mut self) {
-        for name in self.shared_names() {
+        let present = self.shared_names();
+        for name in present.iter().cloned() {
             let (path, file) = &name;
             if self.collected.contains(&name) || self.state.withheld_in_share(&reader(), path.as_str()).is_some() {
                 continue;
             }
-            let bars = self.ledger.bars(*file, self.now_ms);
+            // A rename is no delivery. The cluster refuses it once a download is on record.
+            let is_former_name = |other: &SharedName| other.1 == *file && !present.contains(other);
+            if self.ledger.file(*file).causes.contains(&Cause::Move) && self.collected.iter().any(is_former_name) {
+                self.collected.insert(name);
+                continue;
+            }
+            let mut bars = self.ledger.bars(*file, self.now_ms);
+            // The folder of a disabled sender is closed. Its files count now, because they are readable as soon as it reopens.
+            if self.setup.flow == Flow::SharedUploads && !self.state.allows(&reader(), Right::Read, path.as_str()) {
+                bars.retain(|rule| *rule != Rule::NoFileOfStoppedSender);
+            }
             self.ledger.note_arrival(*file, Receiver::Reader, path, &bars);
             self.ledger.file_mut(*file).confirmed_by.insert(Receiver::Reader);
             self.collected.insert(name);
         }
+    }
+
+    /// The reader has collected an imported file from the former server.
+    pub(crate) fn note_imported_name(&mut self, file: FileNumber) {
+        self.collected.extend(self.shared_names().into_iter().filter(|(_, other)| *other == file));
     }
 
     /// A name that the step adds is a new payment, even if a lost period had the same name.

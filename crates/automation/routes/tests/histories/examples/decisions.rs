@@ -18,6 +18,9 @@ fn the_files_of_two_ordinary_days_arrive_once() {
                 world.act(Action::Operator(OperatorAction::One(Verb::Release, Target::Run(file))));
                 world.finish();
             }
+            if flow == Flow::SharedUploads {
+                world.act(Action::Partner(PartnerAction::Delete(file)));
+            }
             world.act(Action::HoursPass(24));
             expected.extend(flow.receivers().iter().map(|receiver| (*receiver, file)));
         }
