@@ -16,6 +16,8 @@ pub(crate) struct Question {
     files: Vec<FileNumber>,
     receivers: Vec<Receiver>,
     earlier_copy: Option<TransferId>,
+    /// The earlier versions that the hold offers to withdraw.
+    withdrawable: Vec<TransferId>,
     warns_of_trigger: bool,
     /// The event repeats deliveries that a person has ordered again.
     is_repetition: bool,
@@ -196,13 +198,15 @@ impl World {
 
     pub(crate) fn question_of(&self, verb: Verb, event: &EventRecord) -> Question {
         let earlier_copy = |event: &EventRecord| self.state.runs.hold(event.id)?.earlier;
+        let withdrawable = gate::earlier_copies(&self.state, event).withdrawable;
         let mut question = Question {
             asked_ms: self.now_ms,
             arrivals: self.ledger.arrivals.len(),
             files: self.files_of(event),
             receivers: receiver_of(event).map_or_else(|| self.setup.flow.receivers().to_vec(), |one| vec![one]),
             // A twin in a shared folder is shown even if the hold has another reason.
-            earlier_copy: earlier_copy(event).or_else(|| gate::earlier_copies(&self.state, event).withdrawable),
+            earlier_copy: earlier_copy(event).or(withdrawable.first().copied()),
+            withdrawable,
             warns_of_trigger: self.state.runs.hold(event.id).is_some_and(|hold| hold.reason.contains("may follow")),
             has_arrived: false,
             is_file_missing: false,
@@ -271,8 +275,8 @@ impl World {
                 if cause == Cause::One(verb) && question.earlier_copy.is_some() {
                     self.ledger.note_consent(file, &covered, &question.files);
                 }
-                if verb == Verb::Replace {
-                    self.ledger.note_rejection(self.ledger.file_of(question.earlier_copy.unwrap()));
+                for earlier in question.withdrawable.iter().filter(|_| verb == Verb::Replace) {
+                    self.ledger.note_rejection(self.ledger.file_of(*earlier));
                 }
             }
             Verb::Reject if question.is_repetition || self.ledger.is_resubmitted_after_arrival(file) => {}
