@@ -153,8 +153,8 @@ impl World {
         if way != Way::Renamed {
             self.proposals.insert(file, (command, self.now_ms));
         }
-        // A sender can correct a file until the schedule takes it.
-        if let Some(replaced) = replaced.filter(|_| self.setup.flow == Flow::Batch) {
+        // A sender can correct a file until the schedule or the reader takes it.
+        if let Some(replaced) = replaced.filter(|_| matches!(self.setup.flow, Flow::Batch | Flow::SharedUploads)) {
             self.ledger.file_mut(replaced).owed_to.clear();
         }
         Ok(())

@@ -94,6 +94,7 @@ pub(crate) use refusals::has_failed_to_send;
 pub(crate) use shares::{
     awaited_sharing, awaits_guard, check_name_in_share, collectable_twin, doubt_in_share, has_entered_share,
     has_entered_share_in, note_collectable_repetition, note_collectable_twin, note_doubt_in_share,
+    was_readable_in_share,
 };
 pub(crate) use standing::{Bar, note_results, note_selection};
 pub(crate) use uploads::{begin_upload, forget_upload};

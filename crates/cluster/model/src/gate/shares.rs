@@ -235,6 +235,15 @@ pub(crate) fn has_entered_share(state: &State, file: TransferId) -> bool {
     state.gate.records_of(file).any(|(key, _)| matches!(key.recipient, Recipient::SharedFolder(_)))
 }
 
+/// Like [`has_entered_share`], but includes a guarded upload into a shared folder, which leaves no record.
+pub(crate) fn was_readable_in_share(state: &State, file: TransferId) -> bool {
+    let has_passed = |row: &crate::Transfer| {
+        let is_checked = state.gate.is_guarded(file) && row.state == crate::TransferState::Processed;
+        is_checked && row.mark().is_none() && state.share_around(&row.account, &row.path).is_some()
+    };
+    has_entered_share(state, file) || state.transfer(file).is_some_and(has_passed)
+}
+
 pub(crate) fn has_entered_share_in(state: &State, file: TransferId, run: EventId) -> bool {
     let mut records = state.gate.records_of(file);
     records.any(|(key, record)| matches!(key.recipient, Recipient::SharedFolder(_)) && record.run == run)

@@ -153,6 +153,12 @@ impl<'a> FileLedger<'a> {
         for copy in self.copies.iter_mut().filter(|copy| is_restart && copy.handover.run == plan.run) {
             copy.work = None;
         }
+        // A partner has moved a checked file to a route that may hold or reject it, but delivers nothing itself.
+        let is_handed_in = plan.occasion == Occasion::Arrival && former.is_some() && plan.steps.is_empty();
+        if is_handed_in && self.position(Obligation::is_open).is_none() {
+            let recheck = Obligation::new(&Addressee::Undecided, Some(fact.at_ms));
+            self.obligations.push(Obligation { is_recheck: true, ..recheck });
+        }
         self.plans.push(plan);
         for (step, destination) in &plan.steps {
             let work = Some((plan.run, *step));
@@ -263,7 +269,11 @@ impl<'a> FileLedger<'a> {
     fn arrive(&mut self, fact: &'a Fact, handover: &'a Handover) {
         // The first copy in a shared folder only ends a wait.
         if handover.destination == Addressee::Mailbox && handover.may_be_known {
-            if self.position(|one| one.is_waiting() && *one.destination == Addressee::Mailbox).is_none() {
+            // The run of a file that its sender has continued may still share it.
+            let is_unexpected = self.obligations.iter().all(Obligation::is_void);
+            if !is_unexpected
+                && self.position(|one| one.is_waiting() && *one.destination == Addressee::Mailbox).is_none()
+            {
                 return;
             }
             self.claim(&handover.destination, Some((handover.run, handover.id.step)), fact.at_ms);
@@ -409,7 +419,11 @@ impl<'a> FileLedger<'a> {
         if one.is_refused {
             return Discharge::Refused;
         }
-        if one.has_arrival || (one.work.is_none() && *one.destination == Addressee::Undecided) {
+        let is_kept = one.work.is_none() && *one.destination == Addressee::Undecided;
+        if is_kept && one.is_recheck && self.obligations.iter().any(Obligation::is_delivered) {
+            return Discharge::Ended(ClosureKind::Void, "");
+        }
+        if one.has_arrival || is_kept {
             return Discharge::Delivered;
         }
         // The partner's site may have changed since the run began.

@@ -24,6 +24,8 @@ pub(super) struct Obligation<'a> {
     /// A receipt has refused a copy that a person had confirmed.
     pub(super) is_refused: bool,
     pub(super) is_repetition: bool,
+    /// The obligation only keeps the file open while a second route checks it.
+    pub(super) is_recheck: bool,
     pub(super) twin: Option<TransferId>,
     pub(super) end: Option<(u64, Discharge<'a>)>,
 }
@@ -55,6 +57,7 @@ impl<'a> Obligation<'a> {
             has_arrival: false,
             is_refused: false,
             is_repetition: false,
+            is_recheck: false,
             twin: None,
             end: None,
         }
