@@ -81,7 +81,8 @@ fn late_histories_break_no_rule() {
 fn check_histories(plan: Plan, default_count: u64, required_commands: &[&str]) {
     let count = number_from("HISTORIES").unwrap_or(default_count);
     let first = number_from("FIRST_SEED").unwrap_or(0);
-    let mut unused: BTreeSet<_> = required_commands.iter().copied().collect();
+    let only = std::env::var("FLOWS").ok();
+    let mut unused: BTreeSet<_> = required_commands.iter().copied().filter(|_| only.is_none()).collect();
     let mut reports = BTreeMap::new();
     let mut coverage = Coverage::default();
     for seed in first..first + count.max(SEARCHED_MAX) {
@@ -89,6 +90,9 @@ fn check_histories(plan: Plan, default_count: u64, required_commands: &[&str]) {
             break;
         }
         let flow = Flow::ALL[seed as usize % Flow::ALL.len()];
+        if only.as_ref().is_some_and(|name| !format!("{flow:?}").contains(name)) {
+            continue;
+        }
         let (history, world) = History::draw(plan, flow, seed, Release::newest());
         coverage.add(&world);
         unused.retain(|command| !world.accepted.contains(command));
@@ -99,7 +103,7 @@ fn check_histories(plan: Plan, default_count: u64, required_commands: &[&str]) {
     }
     assert!(reports.is_empty(), "{}{coverage:?}", reports.into_values().collect::<String>());
     assert!(unused.is_empty(), "no history has used {unused:#?}");
-    if count >= default_count {
+    if count >= default_count && only.is_none() {
         coverage.assert_sufficient();
     }
 }
