@@ -14,6 +14,7 @@
 //! | `fallbacks` | the steps after `on-failure` |
 //! | `archives` | duplicates among unpacked files, and the members of a rejected archive |
 //! | `share_entries` | steps that deliver by writing into a shared folder |
+//! | `shared_uploads` | guarded uploads that are delivered by becoming readable |
 //! | `shares` | twins that other accounts may have downloaded |
 //! | `places` | paths at sites: the latest version, and the trigger that must follow |
 //! | `consent` | the effects of a release and of a rejection |
@@ -50,6 +51,7 @@ mod places;
 mod refusals;
 mod ruling;
 mod share_entries;
+mod shared_uploads;
 mod shares;
 pub(crate) mod snapshot;
 mod standing;
@@ -91,10 +93,10 @@ pub(crate) use lost_periods::{
 pub(crate) use old_fetches::{may_repeat_old_fetch, note_old_fetch, note_uncertain_download};
 pub(crate) use places::note_places;
 pub(crate) use refusals::has_failed_to_send;
+pub(crate) use shared_uploads::{note_readable_upload, note_unread_upload, unread_upload};
 pub(crate) use shares::{
     awaited_sharing, awaits_guard, check_name_in_share, collectable_twin, doubt_in_share, has_entered_share,
     has_entered_share_in, note_collectable_repetition, note_collectable_twin, note_doubt_in_share,
-    was_readable_in_share,
 };
 pub(crate) use standing::{Bar, note_results, note_selection};
 pub(crate) use uploads::{begin_upload, forget_upload};

@@ -133,8 +133,9 @@ pub(crate) fn check_name_in_share(
     let is_sender = standing.is_some_and(|row| {
         state.transfer(file.transfer).map_or(row.sender.as_ref(), |upload| Some(&upload.account)) == Some(account)
     });
-    let is_repetition = is_sender
-        && (way == WayIn::Copy || file.fetched_ms.is_some())
+    // The former server has delivered an imported file.
+    let is_old_payment = || file.is_imported() && way == WayIn::Copy && guarded_routes(state, account).next().is_some();
+    let is_repetition = ((is_sender && (way == WayIn::Copy || file.fetched_ms.is_some())) || is_old_payment())
         && [from, to].iter().all(|path| state.share_around(account, path).is_some())
         && state.formats().has(crate::Feature::BalancedDays);
     if is_repetition { Err(SharedAgain { path: from.clone() }.into()) } else { Ok(()) }
@@ -233,15 +234,6 @@ pub(super) fn copy_by_other_way(
 
 pub(crate) fn has_entered_share(state: &State, file: TransferId) -> bool {
     state.gate.records_of(file).any(|(key, _)| matches!(key.recipient, Recipient::SharedFolder(_)))
-}
-
-/// Like [`has_entered_share`], but includes a guarded upload into a shared folder, which leaves no record.
-pub(crate) fn was_readable_in_share(state: &State, file: TransferId) -> bool {
-    let has_passed = |row: &crate::Transfer| {
-        let is_checked = state.gate.is_guarded(file) && row.state == crate::TransferState::Processed;
-        is_checked && row.mark().is_none() && state.share_around(&row.account, &row.path).is_some()
-    };
-    has_entered_share(state, file) || state.transfer(file).is_some_and(has_passed)
 }
 
 pub(crate) fn has_entered_share_in(state: &State, file: TransferId, run: EventId) -> bool {

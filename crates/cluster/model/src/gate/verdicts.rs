@@ -174,7 +174,8 @@ pub(crate) fn is_only_doubted(state: &State, file: TransferId) -> bool {
 
 /// Whether the file lies in a shared folder, and no other account could read it yet.
 fn awaits_readers(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
-    let repeats_processed = |run: &EventRecord| state.runs.run_notes(run.id).is_some_and(|notes| notes.repeats_processed);
+    let repeats_processed =
+        |run: &EventRecord| state.runs.run_notes(run.id).is_some_and(|notes| notes.repeats_processed);
     state.formats().has(Feature::BalancedDays)
         && state.share_around(account, path).is_some()
         && is_withheld_from_others(state, file, None)
@@ -287,7 +288,7 @@ pub fn is_withheld_from(state: &State, reader: &AccountName, file: &FileRecord) 
 }
 
 /// `None` stands for any account but the sender.
-fn is_withheld_from_others(state: &State, file: &FileRecord, reader: Option<&AccountName>) -> bool {
+pub(super) fn is_withheld_from_others(state: &State, file: &FileRecord, reader: Option<&AccountName>) -> bool {
     if is_shared(file.identity()) || !has_gate(state) {
         return false;
     }

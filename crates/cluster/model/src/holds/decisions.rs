@@ -132,6 +132,7 @@ pub(crate) fn release(
         if let Some(hold) = record(state, event, &decision) {
             gate::note_release(state, event, &hold);
             crate::runs::revive_event(state, event, hold.continues_at, None);
+            gate::note_readable_upload(state, event);
         }
     }
     Ok(())

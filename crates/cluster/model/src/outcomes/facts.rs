@@ -160,7 +160,8 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
     let finished = transfers::delivered_files(state, event);
     // The end of another run may have taken this name from the places of a resubmitted file.
     let own_place = event.file().map(|file| WorkFile { account: event.account.clone(), file: file.clone() });
-    let only_checks = own_place.is_some_and(|one| is_left_to_schedule(state, event, &one));
+    let only_checks = own_place.is_some_and(|one| is_left_to_schedule(state, event, &one))
+        || gate::unread_upload(state, event).is_some();
 
     for file in watched {
         let is_own = event.file().is_some_and(|own| own.transfer == *file);

@@ -1,7 +1,7 @@
 //! Deliveries to shared folders. The first copy needs a fact only if the file has waited for it.
 
 use super::addressee::Addressee;
-use super::fact::{FactKind, Handover, Occasion};
+use super::fact::{Affected, ClosureKind, FactKind, Handover, Occasion};
 use super::plans::owed;
 use super::recording::{is_recording, record};
 use crate::ids::{Sha256, TransferId};
@@ -52,4 +52,20 @@ pub(crate) fn note_shared_copy(
     }
     let plan = owed(event, Occasion::Selection, vec![(step, Addressee::Mailbox)]);
     record(state, vec![(vec![file], plan), (vec![file], FactKind::Arrived(Box::new(handover)))]);
+}
+
+/// Records that the readers of a shared folder can now take an upload. The rest of its run no longer matters to them.
+pub(crate) fn note_readable(state: &mut State, file: TransferId) {
+    end_wait_for_readers(state, file, ClosureKind::Completed, "");
+}
+
+/// Records that an upload has left its shared folder before anybody could read it.
+pub(crate) fn note_unread(state: &mut State, file: TransferId) {
+    end_wait_for_readers(state, file, ClosureKind::Deleted, "the file left its shared folder before it was checked");
+}
+
+fn end_wait_for_readers(state: &mut State, file: TransferId, kind: ClosureKind, reason: &str) {
+    if is_recording(state) {
+        record(state, vec![(vec![file], FactKind::ended(Affected::Waiting, kind, reason, Vec::new()))]);
+    }
 }

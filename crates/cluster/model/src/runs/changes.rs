@@ -132,6 +132,7 @@ pub(super) fn change_run(state: &mut State, command: &ChangeRun) -> Result<Outco
         _ => step.saturating_add(u32::from(ends_step)),
     };
     state.queue.continue_at_step(event.id, next_step);
+    gate::note_readable_upload(state, &event);
     Ok(Outcome::Done)
 }
 

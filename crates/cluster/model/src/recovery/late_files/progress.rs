@@ -220,7 +220,7 @@ impl OldSiteState {
     /// Whether the old site has passed on one of the transfer's files, or may have.
     pub(super) fn may_have_delivered(&self, transfer: TransferId) -> bool {
         self.deliveries_of(transfer).iter().any(|one| one.state != LateDeliveryState::NotBegun)
-            || crate::gate::was_readable_in_share(&self.state, transfer)
+            || crate::gate::has_entered_share(&self.state, transfer)
     }
 
     pub(super) fn deliveries_in_run(&self, event: &EventRecord, transfer: TransferId) -> Vec<LateDelivery> {

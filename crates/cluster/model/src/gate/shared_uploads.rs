@@ -1,0 +1,74 @@
+//! Guarded uploads into a shared folder. No step delivers them, so the moment at which they become readable counts as their delivery.
+
+use super::copies::{DeliveryKey, DeliveryRecord};
+use super::passage::Recipient;
+use super::share_entries::repeated_file;
+use super::shares::{digest_of_share, has_entered_share};
+use super::verdicts::is_withheld_from_others;
+use crate::files::FileRecord;
+use crate::ids::TransferId;
+use crate::names::FilePath;
+use crate::queue::{EventRecord, FileSubject};
+use crate::routes::{passing_steps, wait_for_run};
+use crate::state::State;
+use crate::transfers::{self, MarkChange, NameScope, Undelivered};
+use crate::{Feature, reconciliation};
+
+/// The run's upload, if only the readers of its shared folder are going to take it, and have not been able to yet.
+fn awaiting_readers<'a>(state: &State, event: &'a EventRecord) -> Option<&'a FileSubject> {
+    let own = event.file().filter(|_| !state.partners.groups().is_empty() && event.route.has_guard())?;
+    let awaits_readers = passing_steps(&event.route.steps).next().is_none()
+        && event.delivery().is_none()
+        && state.gate.is_guarded(own.transfer)
+        && state.formats().has(Feature::BalancedDays)
+        && state.share_around(&event.account, &own.path).is_some()
+        && !has_entered_share(state, own.transfer)
+        && wait_for_run(state, &event.account, &own.path).is_none();
+    awaits_readers.then_some(own)
+}
+
+/// The file, and the digest of the shared folder in which it lies under its first name or a later one.
+fn find_in_share<'a>(state: &'a State, event: &EventRecord, own: &FileSubject) -> Option<(&'a FileRecord, u64)> {
+    let names = state.transfer(own.transfer).into_iter().flat_map(|row| row.names());
+    let later = names.filter(|name| matches!(&name.place, NameScope::Account(owner) if *owner == event.account));
+    let find = |path: &FilePath| {
+        let file = state.file(&event.account, path).filter(|file| file.blob == own.blob)?;
+        let share = state.share_around(&event.account, path)?;
+        Some((file, digest_of_share(&share.owner, &share.path)))
+    };
+    [&own.path].into_iter().chain(later.map(|name| &name.path)).find_map(find)
+}
+
+/// Call this whenever the run may have passed its last check.
+pub(crate) fn note_readable_upload(state: &mut State, event: &EventRecord) {
+    let Some(own) = awaiting_readers(state, event) else { return };
+    let found = find_in_share(state, event, own).filter(|(file, _)| !is_withheld_from_others(state, file, None));
+    let Some((_, digest)) = found else { return };
+
+    let file = own.transfer;
+    let step = event.route.steps.len() as u32;
+    let key = DeliveryKey { file, recipient: Recipient::SharedFolder(digest), part: 0 };
+    let record = DeliveryRecord { times: 1, run: event.id, step, schedule: None, end: None, is_fallback: false };
+    state.gate.add_delivery(key.clone(), record);
+    state.gate.change_standing(file, |row| row.has_left = true);
+    match repeated_file(state, event, &key) {
+        Some(twin) => reconciliation::note_shared_copy(state, event, step, file, Some(twin)),
+        None => reconciliation::note_readable(state, file),
+    }
+}
+
+/// The run's upload, if it has left its shared folder before the readers could take it, and no step has moved it.
+pub(crate) fn unread_upload(state: &State, event: &EventRecord) -> Option<TransferId> {
+    let own = awaiting_readers(state, event)?;
+    let is_untouched = state.runs.work_files(event).iter().all(|one| one.file == *own);
+    (is_untouched && find_in_share(state, event, own).is_none()).then_some(own.transfer)
+}
+
+/// Call this when the run completes.
+pub(crate) fn note_unread_upload(state: &mut State, event: &EventRecord) {
+    let Some(file) = unread_upload(state, event) else { return };
+    if state.transfer(file).is_some_and(|row| row.mark().is_none()) {
+        transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));
+    }
+    reconciliation::note_unread(state, file);
+}
