@@ -23,6 +23,8 @@ impl World {
         if !self.state.partners.accounts().get(&event.account).is_some_and(|row| row.has_published(event.created_ms)) {
             return WorkEnd::Failed { reason: "the sender was removed".to_owned(), retryable: false };
         }
+        // The end of a run can both make a file readable and start its answer.
+        self.collect_from_shares();
         let file = number_of(facts.file.blob);
         let is_released = self.answers.released.remove(&event.id);
         if !self.answers.received.insert((file, facts.outcome)) && !is_released {

@@ -53,6 +53,8 @@ pub(super) enum FactKind {
     SideFile(Box<SideDelivery>),
     HoldMail(Box<HoldMail>),
     TwinRefused(Box<RefusedTwin>),
+    /// The readers of a shared folder can take the upload.
+    Readable,
 }
 
 /// A twin that the file seemed to repeat, until a late receipt refused it.

@@ -102,6 +102,7 @@ impl<'a> FileLedger<'a> {
             FactKind::Ended(closure) => self.close(fact, closure),
             FactKind::SideFile(_) | FactKind::HoldMail(_) => {}
             FactKind::TwinRefused(refused) => self.forget_twin(refused),
+            FactKind::Readable => self.note_readable(fact),
             FactKind::Split => self.is_split = true,
             FactKind::Truncated { .. } => {
                 for one in self.obligations.iter_mut().filter(|one| one.is_open()) {
@@ -310,6 +311,15 @@ impl<'a> FileLedger<'a> {
             one.is_repetition |= count > 1 || is_double;
             one.twin = one.twin.or(handover.twin);
             one.end = (is_whole || one.opened_ms.is_none()).then_some((fact.at_ms, Discharge::Delivered));
+        }
+    }
+
+    /// Late files can add an earlier fact that has ended the wait: the same one, or the file's removal at the other site.
+    fn note_readable(&mut self, fact: &Fact) {
+        let is_known = |one: &Obligation<'a>| one.is_delivered() && *one.destination == Addressee::Mailbox;
+        if self.position(Obligation::is_waiting).is_some() || self.position(is_known).is_none() {
+            let index = self.claim(&Addressee::Mailbox, None, fact.at_ms);
+            self.obligations[index].end = Some((fact.at_ms, Discharge::Delivered));
         }
     }
 

@@ -143,7 +143,9 @@ impl Transfer {
         let mut is_left = false;
         for fact in self.facts() {
             match &fact.kind {
-                FactKind::Arrived(_) | FactKind::Doubted(_) | FactKind::Truncated { .. } => return false,
+                FactKind::Arrived(_) | FactKind::Readable | FactKind::Doubted(_) | FactKind::Truncated { .. } => {
+                    return false;
+                }
                 FactKind::Ended(closure) => is_left = closure.kind.is_completion() && !closure.awaited.is_empty(),
                 FactKind::Owed(_) => is_left = false,
                 _ => {}

@@ -86,7 +86,11 @@ impl Transfer {
                 FactKind::TwinRefused(refused) => keeps(Some(refused.run)),
                 FactKind::HoldMail(mail) => keeps(Some(mail.run)),
                 FactKind::Read(kept) => is_visible(&kept.account),
-                FactKind::Received | FactKind::Denied(_) | FactKind::Split | FactKind::Truncated { .. } => true,
+                FactKind::Received
+                | FactKind::Readable
+                | FactKind::Denied(_)
+                | FactKind::Split
+                | FactKind::Truncated { .. } => true,
             });
             for fact in &mut notes.facts {
                 if let FactKind::Arrived(handover) = &mut fact.kind

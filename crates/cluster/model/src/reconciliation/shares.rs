@@ -56,16 +56,15 @@ pub(crate) fn note_shared_copy(
 
 /// Records that the readers of a shared folder can now take an upload. The rest of its run no longer matters to them.
 pub(crate) fn note_readable(state: &mut State, file: TransferId) {
-    end_wait_for_readers(state, file, ClosureKind::Completed, "");
+    if is_recording(state) {
+        record(state, vec![(vec![file], FactKind::Readable)]);
+    }
 }
 
 /// Records that an upload has left its shared folder before anybody could read it.
 pub(crate) fn note_unread(state: &mut State, file: TransferId) {
-    end_wait_for_readers(state, file, ClosureKind::Deleted, "the file left its shared folder before it was checked");
-}
-
-fn end_wait_for_readers(state: &mut State, file: TransferId, kind: ClosureKind, reason: &str) {
+    let reason = "the file left its shared folder before it was checked";
     if is_recording(state) {
-        record(state, vec![(vec![file], FactKind::ended(Affected::Waiting, kind, reason, Vec::new()))]);
+        record(state, vec![(vec![file], FactKind::ended(Affected::Waiting, ClosureKind::Deleted, reason, Vec::new()))]);
     }
 }
