@@ -73,6 +73,7 @@ fn commands(world: &World) -> Vec<Command> {
                 expires_ms: now_ms + 60_000,
                 created_by: "simulation".to_owned(),
                 now_ms,
+                host: None,
             })
         }));
         let role = if world.layout.is_witness(node) { MemberRole::Witness } else { MemberRole::Full };

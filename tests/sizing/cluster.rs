@@ -79,6 +79,7 @@ fn commands(members: u64) -> Vec<Command> {
                 expires_ms: NOW_MS + 60_000,
                 created_by: "sizing".to_owned(),
                 now_ms,
+                host: None,
             })
         }));
         commands.push(Command::Members(AdmitMember(AdmitMember {

@@ -99,6 +99,7 @@ impl Cluster {
             expires_ms: now_ms + 1000,
             created_by: "test".to_owned(),
             now_ms,
+            host: None,
         });
         self.apply(create_token).unwrap();
         let authority = Authority {

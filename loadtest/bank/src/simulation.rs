@@ -52,6 +52,7 @@ fn joining(node: NodeId, now_ms: u64) -> Vec<Command> {
             expires_ms: now_ms + 1000,
             created_by: "admin".to_owned(),
             now_ms,
+            host: None,
         })
     };
     let admit = AdmitMember {

@@ -415,6 +415,7 @@ fn fill(log: &MemoryLog) {
         expires_ms: NOW_MS + 1000,
         created_by: "init".to_owned(),
         now_ms: NOW_MS,
+        host: None,
     });
     log.apply(token);
     log.apply(admit(Some(secret_hash), "node-2"));

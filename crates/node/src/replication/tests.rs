@@ -203,6 +203,7 @@ impl Scene {
             expires_ms: LONG_AGO_MS + 1_000,
             created_by: "ada".to_owned(),
             now_ms: LONG_AGO_MS,
+            host: None,
         });
         let account = Command::Partners(PutAccount(PutAccount {
             password: Some(Password::Hash("$argon2id$".to_owned())),

@@ -293,7 +293,7 @@ mod tests {
         let created_by = String::new();
         for command in [
             state.use_formats(Release::newest(), "", 1),
-            Command::Members(CreateJoinToken { secret_hash, expires_ms: 1000, created_by, now_ms: 1 }),
+            Command::Members(CreateJoinToken { secret_hash, expires_ms: 1000, created_by, now_ms: 1, host: None }),
             admit("reserve", Some(secret_hash), MemberRole::Reserve),
             Command::Members(ChangeReserve { change: ReserveChange::BeginHandOver { reserve: NodeId(2) }, now_ms: 1 }),
         ] {

@@ -43,6 +43,7 @@ pub async fn create(
         expires_ms,
         created_by: caller.name.clone(),
         now_ms,
+        host: None,
     });
     let answer = JoinTokenAnswer {
         token: token.to_string(),

@@ -101,7 +101,8 @@ async fn prepare_join(
     }
     let now_ms = now_ms();
     let expires_ms = expiry_ms(&state, now_ms, LIFETIME_S_DEFAULT);
-    let token = CreateJoinToken { secret_hash: secret.hash(), expires_ms, created_by: caller.name.clone(), now_ms };
+    let token =
+        CreateJoinToken { secret_hash: secret.hash(), expires_ms, created_by: caller.name.clone(), now_ms, host: None };
     admin.change(&caller, Command::Members(token)).await.map(drop)
 }
 

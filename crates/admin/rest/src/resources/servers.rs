@@ -158,6 +158,7 @@ pub async fn invite(
         expires_ms,
         created_by: caller.name.clone(),
         now_ms,
+        host: state.formats().has(flotilla_model::Feature::StaffPermits).then(|| request.host.clone()),
     });
     admin.change(&caller, command).await?;
     let url = admin.parts().admin_url.clone();

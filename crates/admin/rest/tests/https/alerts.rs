@@ -74,7 +74,8 @@ async fn reserves_isolated_copies_and_closed_sites_send_no_alerts() {
     let harness = with_operators().await;
     let now_ms = harness.log.state().clock_ms();
     let secret_hash = Sha256([3; 32]);
-    let token = CreateJoinToken { secret_hash, expires_ms: now_ms + 60_000, created_by: "init".to_owned(), now_ms };
+    let token =
+        CreateJoinToken { secret_hash, expires_ms: now_ms + 60_000, created_by: "init".to_owned(), now_ms, host: None };
     harness.log.apply(Command::Members(token));
     let Command::Members(AdmitMember(member)) = admit(Some(secret_hash), "node-3") else { unreachable!() };
     harness.log.apply(Command::Members(AdmitMember(AdmitMember { role: MemberRole::Reserve, ..member })));

@@ -170,7 +170,13 @@ async fn a_permission_from_the_previous_secret_does_not_reveal_the_new_one() {
 }
 
 fn made(secret: &TokenSecret, expires_ms: u64, now_ms: u64) -> Command {
-    Command::Members(CreateJoinToken { secret_hash: secret.hash(), expires_ms, created_by: "test".to_owned(), now_ms })
+    Command::Members(CreateJoinToken {
+        secret_hash: secret.hash(),
+        expires_ms,
+        created_by: "test".to_owned(),
+        now_ms,
+        host: None,
+    })
 }
 
 #[actix_web::test]

@@ -20,6 +20,7 @@ async fn scene() -> Harness {
             expires_ms: NOW_MS + 1000,
             created_by: "test".to_owned(),
             now_ms: NOW_MS,
+            host: None,
         }));
         harness.log.apply(admit(Some(token), &format!("node-{node}")));
     }

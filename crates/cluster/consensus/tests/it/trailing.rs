@@ -52,7 +52,13 @@ fn joining(node: NodeId) -> [Command; 3] {
     let authority =
         Authority { fingerprint: node.to_string(), certificate_pem: String::new(), node: None, added_ms: now_ms };
     [
-        Command::Members(CreateJoinToken { secret_hash, expires_ms: 1000, created_by: "test".to_owned(), now_ms }),
+        Command::Members(CreateJoinToken {
+            secret_hash,
+            expires_ms: 1000,
+            created_by: "test".to_owned(),
+            now_ms,
+            host: None,
+        }),
         Command::Members(AdmitMember(AdmitMember {
             token: Some(secret_hash),
             name: format!("n{node}"),

@@ -93,6 +93,7 @@ impl Scene {
             expires_ms: 9,
             created_by: String::new(),
             now_ms: 1,
+            host: None,
         }));
         let fingerprint = format!("ca{node}");
         self.apply(&Command::Members(AdmitMember(AdmitMember {

@@ -52,6 +52,7 @@ impl Cluster {
             expires_ms: 9,
             created_by: name.clone(),
             now_ms,
+            host: None,
         }))?;
         let [mesh_address, admin_url, transfer_url] = [44431, 8444, 8443].map(|port| format!("{name}:{port}"));
         self.apply(&Command::Members(AdmitMember(AdmitMember {

@@ -14,7 +14,7 @@ impl MemberCommand {
             Self::CreateCluster { id, name, parameters, now_ms } => {
                 create_cluster(state, *id, name, parameters, *now_ms)
             }
-            Self::CreateJoinToken { secret_hash, expires_ms, created_by, now_ms } => {
+            Self::CreateJoinToken { secret_hash, expires_ms, created_by, now_ms, host: _ } => {
                 create_join_token(state, *secret_hash, *expires_ms, created_by, *now_ms)
             }
             Self::AdmitMember(command) => admit_member(state, command),

@@ -37,8 +37,9 @@ pub(crate) fn details_of(command: &Command) -> Fields {
             row.with("lifetime", lifetime_s.map_or_else(|| "unlimited".to_owned(), |seconds| format!("{seconds} s")))
         }
         // In minutes, because the expiry also contains the difference between the log's time and the node's.
-        C::Members(CreateJoinToken { expires_ms, now_ms, .. }) => {
-            row.with("lifetime", format!("{} min", expires_ms.saturating_sub(*now_ms) / 60_000))
+        C::Members(CreateJoinToken { expires_ms, now_ms, host, .. }) => {
+            let row = row.with("lifetime", format!("{} min", expires_ms.saturating_sub(*now_ms) / 60_000));
+            host.iter().fold(row, |row, host| row.with("only for the host", host))
         }
         C::Migration(crate::BeginImport { sources, site, lists, .. }) => {
             let add = |row: Row, (account, folder): &(crate::AccountName, String)| {

@@ -36,6 +36,7 @@ impl Command {
             Self::ChangeApprovals(crate::ApprovalChange::GiveBack { .. } | crate::ApprovalChange::Resume { .. }) => {
                 Some(Feature::StaffPermits)
             }
+            Self::Members(crate::CreateJoinToken { host: Some(_), .. }) => Some(Feature::StaffPermits),
             Self::Reviews(crate::ChangeAlerts { .. }) => Some(Feature::BalancedDays),
             Self::Reviews(crate::NoteSignOn { .. }) => Some(Feature::BalancedDays),
             Self::Members(crate::RecordFailover { .. }) => Some(Feature::FirstDay),

@@ -22,6 +22,9 @@ pub enum MemberCommand {
         expires_ms: u64,
         created_by: String,
         now_ms: u64,
+        /// The host that may join by hand. It only describes the change, and so binds an approval.
+        #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
+        host: Option<String>,
     },
     AdmitMember(AdmitMember),
     /// Removes a member permanently.

@@ -422,6 +422,7 @@ fn the_grant_of_a_join_token_is_bound_to_its_lifetime() {
             expires_ms: CREATED_MS + lifetime_ms,
             created_by: "ada".to_owned(),
             now_ms: CREATED_MS,
+            host: None,
         })
     };
     let request = held(&mut state, "ada", &token(71, 600_000));

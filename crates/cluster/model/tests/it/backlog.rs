@@ -43,7 +43,13 @@ pub(crate) fn fill(state: &mut State) {
     let now_ms = state.clock_ms();
     apply(
         state,
-        [Command::Members(CreateJoinToken { secret_hash: token, expires_ms: now_ms + 60_000, created_by, now_ms })],
+        [Command::Members(CreateJoinToken {
+            secret_hash: token,
+            expires_ms: now_ms + 60_000,
+            created_by,
+            now_ms,
+            host: None,
+        })],
     );
     apply(
         state,

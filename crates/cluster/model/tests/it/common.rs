@@ -97,6 +97,7 @@ pub(crate) fn three_nodes() -> State {
             expires_ms: CREATED_MS + 60_000,
             created_by: "admin".to_owned(),
             now_ms: CREATED_MS,
+            host: None,
         }));
         commands.push(admit(number, Some(token(number))));
     }

@@ -33,7 +33,9 @@ pub(crate) fn join(state: &mut State, number: u64, role: MemberRole) {
     let secret_hash = Sha256([number as u8; 32]);
     let created_by = "admin".to_owned();
     let expires_ms = CREATED_MS + 60_000;
-    state.apply(&CreateJoinToken { secret_hash, expires_ms, created_by, now_ms: CREATED_MS }.into()).unwrap();
+    state
+        .apply(&CreateJoinToken { secret_hash, expires_ms, created_by, now_ms: CREATED_MS, host: None }.into())
+        .unwrap();
     let Command::Members(AdmitMember(AdmitMember {
         name,
         mesh_address,

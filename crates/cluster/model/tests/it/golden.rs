@@ -61,6 +61,7 @@ fn samples_of_administration() -> Vec<Command> {
             expires_ms: CREATED_MS,
             created_by: "admin".to_owned(),
             now_ms: CREATED_MS,
+            host: None,
         }),
         Command::Administrators(PutAdministrator {
             handles_files: None,

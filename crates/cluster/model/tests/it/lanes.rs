@@ -162,7 +162,13 @@ fn a_flood_does_not_starve_events_from_a_witness() {
     let created_by = "ada".to_owned();
     let expires_ms = CREATED_MS + 60_000;
     state
-        .apply(&Command::Members(CreateJoinToken { secret_hash: token, expires_ms, created_by, now_ms: CREATED_MS }))
+        .apply(&Command::Members(CreateJoinToken {
+            secret_hash: token,
+            expires_ms,
+            created_by,
+            now_ms: CREATED_MS,
+            host: None,
+        }))
         .unwrap();
     let mut witness = admit(4, Some(token));
     if let Command::Members(AdmitMember(AdmitMember { role, .. })) = &mut witness {

@@ -18,6 +18,7 @@ pub(crate) fn with_reserve(mut state: State) -> State {
         expires_ms,
         created_by: "admin".to_owned(),
         now_ms: CREATED_MS,
+        host: None,
     });
     let Command::Members(AdmitMember(member)) = admit(4, Some(secret_hash)) else { panic!("another command") };
     for command in

@@ -28,8 +28,13 @@ pub(crate) fn samples() -> Vec<Command> {
 fn admit_reserve(state: &mut State, number: u64) -> Result<Outcome, Rejection> {
     let secret_hash = Sha256([number as u8; 32]);
     let expires_ms = CREATED_MS + 60_000;
-    let token =
-        Command::Members(CreateJoinToken { secret_hash, expires_ms, created_by: String::new(), now_ms: CREATED_MS });
+    let token = Command::Members(CreateJoinToken {
+        secret_hash,
+        expires_ms,
+        created_by: String::new(),
+        now_ms: CREATED_MS,
+        host: None,
+    });
     state.apply(&token).unwrap();
     let Command::Members(AdmitMember(member)) = admit(number, Some(secret_hash)) else { unreachable!() };
     state.apply(&Command::Members(AdmitMember(AdmitMember { role: MemberRole::Reserve, ..member })))

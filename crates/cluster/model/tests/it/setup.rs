@@ -206,6 +206,7 @@ fn a_cluster_in_disabled_mode_is_limited_to_one_node() {
             expires_ms: CREATED_MS + 60_000,
             created_by: "test".to_owned(),
             now_ms: CREATED_MS,
+            host: None,
         }))
         .unwrap();
     assert_eq!(state.apply(&admit(4, Some(token))), Err(ClusterDisabled.into()));

@@ -105,6 +105,7 @@ fn further_rows(state: &State) -> Vec<Command> {
             expires_ms: CREATED_MS + 60_000,
             created_by: "root".to_owned(),
             now_ms: CREATED_MS,
+            host: None,
         }),
     ]
 }

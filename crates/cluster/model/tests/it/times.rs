@@ -109,6 +109,7 @@ fn one_wrong_clock_does_not_move_the_log_time() {
             expires_ms: now_ms + 1,
             created_by: "ada".to_owned(),
             now_ms,
+            host: None,
         })
     };
     state.apply(&token(CREATED_MS + 12 * 3_600_000)).unwrap();

@@ -87,7 +87,13 @@ fn a_member_gets_its_zone_with_its_admission() {
     let created_by = "root".to_owned();
     apply(
         &mut state,
-        [Command::Members(CreateJoinToken { secret_hash: token, expires_ms, created_by, now_ms: CREATED_MS })],
+        [Command::Members(CreateJoinToken {
+            secret_hash: token,
+            expires_ms,
+            created_by,
+            now_ms: CREATED_MS,
+            host: None,
+        })],
     );
     let admitted = |again| Ok(Outcome::MemberAdmitted { node: NodeId(4), again });
     assert_eq!(state.apply(&admit_in_zone(4, Some(token), "b")), admitted(false));

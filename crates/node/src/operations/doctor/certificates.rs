@@ -82,7 +82,13 @@ mod tests {
             if let Some(secret_hash) = token {
                 let created_by = "init".to_owned();
                 state
-                    .apply(&Command::Members(CreateJoinToken { secret_hash, expires_ms: 9, created_by, now_ms: 1 }))
+                    .apply(&Command::Members(CreateJoinToken {
+                        secret_hash,
+                        expires_ms: 9,
+                        created_by,
+                        now_ms: 1,
+                        host: None,
+                    }))
                     .unwrap();
             }
             let authority = TrustedAuthority {

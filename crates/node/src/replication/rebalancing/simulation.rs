@@ -82,7 +82,13 @@ impl SimulatedCluster {
         let secret_hash = Sha256([node.0 as u8; 32]);
         let created_by = "ada".to_owned();
         let now_ms = self.now_ms();
-        self.apply(&Command::Members(CreateJoinToken { secret_hash, expires_ms: now_ms + 1_000, created_by, now_ms }));
+        self.apply(&Command::Members(CreateJoinToken {
+            secret_hash,
+            expires_ms: now_ms + 1_000,
+            created_by,
+            now_ms,
+            host: None,
+        }));
         self.apply(&admitted(node, Some(secret_hash)));
         self.set_zone(node.0, zone);
         self.start(node.0);

@@ -139,7 +139,13 @@ pub(crate) fn three_nodes() -> TestLog {
         let token = (number > 1).then_some(Sha256([number; 32]));
         if let Some(secret_hash) = token {
             let created_by = "admin".to_owned();
-            log.apply(Command::Members(CreateJoinToken { secret_hash, expires_ms: 1000, created_by, now_ms: 1 }));
+            log.apply(Command::Members(CreateJoinToken {
+                secret_hash,
+                expires_ms: 1000,
+                created_by,
+                now_ms: 1,
+                host: None,
+            }));
         }
         let mesh_address = format!("node{number}:1");
         let admin_url = String::new();

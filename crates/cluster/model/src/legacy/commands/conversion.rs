@@ -42,6 +42,7 @@ fn needs_names(command: &Command) -> bool {
         Command::Routes(ChangeSharedRoutes { .. })
             | Command::Expectations(PutExpectation { .. })
             | Command::WithContents { .. }
+            | Command::Members(crate::CreateJoinToken { host: Some(_), .. })
             | Command::Files(crate::MoveEntry(crate::MoveEntry { expected: Some(_), .. }))
             | Command::Files(crate::MoveEntry(crate::MoveEntry { source_sha256: Some(_), .. }))
             | Command::Files(crate::CopyEntry(crate::CopyEntry { source_sha256: Some(_), .. }))

@@ -175,9 +175,38 @@ fn switching_on_ends_the_unused_join_tokens() {
     let secret_hash = Sha256([9; 32]);
     let expires_ms = CREATED_MS + 60_000;
     let created_by = "ada".to_owned();
-    let token = Command::Members(CreateJoinToken { secret_hash, expires_ms, created_by, now_ms: CREATED_MS });
+    let token =
+        Command::Members(CreateJoinToken { secret_hash, expires_ms, created_by, now_ms: CREATED_MS, host: None });
     let mut state = guarded_after(&[(("ada", "password"), token)]);
     assert_eq!(state.apply(&crate::common::admit(4, Some(secret_hash))), Err(Rejection::Members(TokenExpired)));
+}
+
+#[test]
+fn the_approval_of_a_join_by_hand_is_bound_to_its_host() {
+    let join = |host: Option<&str>| {
+        let created_by = "ada".to_owned();
+        let host = host.map(str::to_owned);
+        let expires_ms = CREATED_MS + 60_000;
+        Command::Members(CreateJoinToken {
+            secret_hash: Sha256([9; 32]),
+            expires_ms,
+            created_by,
+            now_ms: CREATED_MS,
+            host,
+        })
+    };
+    let command = join(Some("two.example"));
+    let bytes = command.encode(Vec::new()).unwrap();
+    assert!(String::from_utf8_lossy(&bytes).contains(r#""host":"two.example""#));
+    assert_eq!(Command::decode(&bytes).unwrap().0, command);
+
+    let mut state = guarded_after(&[]);
+    let request = held(&mut state, "ada", &command);
+    approve(&mut state, "bob", request).unwrap();
+    for other in [Some("three.example"), None] {
+        assert_ne!(held(&mut state, "ada", &join(other)), request);
+    }
+    made(&mut state, "ada", &command);
 }
 
 #[test]

@@ -115,6 +115,7 @@ fn removing_a_provider_disables_its_people() {
         expires_ms: CREATED_MS + 60_000,
         created_by: "eve".to_owned(),
         now_ms: CREATED_MS,
+        host: None,
     };
     state.apply(&join.into()).unwrap();
     made(&mut state, "ada", &RemoveIntegration { name: name("corp"), expected_version: None }.into());

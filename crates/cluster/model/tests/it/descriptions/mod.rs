@@ -257,7 +257,7 @@ fn cluster_and_keys(state: &State) {
     Sample::changed(state, json!(true))
         .check(|is_stopped| Command::Members(SetTransactionManager { node: None, is_stopped, now_ms }));
     Sample::added(state, json!([2_000_000, "root"])).check(|(expires_ms, created_by)| {
-        Command::Members(CreateJoinToken { secret_hash: Sha256([9; 32]), expires_ms, created_by, now_ms })
+        Command::Members(CreateJoinToken { secret_hash: Sha256([9; 32]), expires_ms, created_by, now_ms, host: None })
     });
     Sample::changed(state, json!(crate::acme::settings(true))).check(|settings| {
         Command::Trust(ChangeAcmeCertificate {

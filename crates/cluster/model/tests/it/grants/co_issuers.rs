@@ -35,6 +35,7 @@ fn issue_as_bob(state: &mut State, credential: &str) -> GrantId {
         expires_ms: CREATED_MS + DAY_MS,
         created_by: "bob".to_owned(),
         now_ms: CREATED_MS,
+        host: None,
     });
     apply(state, [made_by("bob", credential, &token)]);
     mailed(state, &made_by("bob", credential, &link), 1)

@@ -351,7 +351,7 @@ impl Scene {
         let reserve = NodeId(2);
         let expires_ms = now_ms + HOUR_MS;
         let created_by = "test".to_owned();
-        self.apply(Command::Members(CreateJoinToken { secret_hash, expires_ms, created_by, now_ms }));
+        self.apply(Command::Members(CreateJoinToken { secret_hash, expires_ms, created_by, now_ms, host: None }));
         self.admit(2, MemberRole::Reserve, Some(secret_hash));
         let base = self.state.clone();
         let mut old = self.clone();
