@@ -42,6 +42,10 @@ pub(super) fn name_in_words(field: &str) -> String {
     if let Some(name) = field.strip_prefix("variables.") {
         return format!("Variable {name}");
     }
+    // A path is not the name of a setting.
+    if field.starts_with('/') {
+        return field.to_owned();
+    }
     // The name of an event's file keeps its dots and underscores.
     if let Some(rest) = field.strip_prefix("event ").filter(|rest| rest.ends_with(')')) {
         return format!("Event {rest}");
