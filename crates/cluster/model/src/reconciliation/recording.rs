@@ -197,9 +197,11 @@ impl Transfer {
                 let has_room = new.parts as usize <= PARTS_MAX || of_step.count() < PARTS_MAX;
                 has_room && (!new.may_be_known || changes_ledger())
             }
-            FactKind::Denied(_) | FactKind::Status(_) | FactKind::Ended(_) | FactKind::TwinRefused(_) => {
-                changes_ledger()
-            }
+            FactKind::Denied(_)
+            | FactKind::Status(_)
+            | FactKind::Ended(_)
+            | FactKind::TwinRefused(_)
+            | FactKind::Readable => changes_ledger(),
         }
     }
 
