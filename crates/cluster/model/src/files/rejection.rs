@@ -55,8 +55,6 @@ pub enum FileRejection {
     TimeTooLate,
     #[error("/{path} is not accepted: this folder takes only files named {names}")]
     NameNotAccepted { path: FilePath, names: String },
-    #[error(
-        "/{path} has passed its checks and is shared, so under another name it could be collected twice: leave it as it is"
-    )]
+    #[error("/{path} is guarded and shared, so under another name it could be collected twice: leave it as it is")]
     SharedAgain { path: FilePath },
 }

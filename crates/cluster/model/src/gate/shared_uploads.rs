@@ -39,6 +39,12 @@ fn find_in_share<'a>(state: &'a State, event: &EventRecord, own: &FileSubject) -
     [&own.path].into_iter().chain(later.map(|name| &name.path)).find_map(find)
 }
 
+/// Whether a release would make the upload readable after a cut-off that was still ahead at `seen_ms`. No later step would hold it.
+pub(crate) fn has_missed_cut_off_since(state: &State, event: &EventRecord, seen_ms: u64) -> bool {
+    let is_missed = |at_ms: &u64| seen_ms < *at_ms && *at_ms <= state.clock_ms();
+    awaiting_readers(state, event).is_some() && state.runs.cut_offs_ms(event.id).iter().any(is_missed)
+}
+
 /// Call this whenever the run may have passed its last check.
 pub(crate) fn note_readable_upload(state: &mut State, event: &EventRecord) {
     let Some(own) = awaiting_readers(state, event) else { return };

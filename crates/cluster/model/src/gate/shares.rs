@@ -134,8 +134,10 @@ pub(crate) fn check_name_in_share(
         state.transfer(file.transfer).map_or(row.sender.as_ref(), |upload| Some(&upload.account)) == Some(account)
     });
     // The former server has delivered an imported file.
-    let is_old_payment = || file.is_imported() && way == WayIn::Copy && guarded_routes(state, account).next().is_some();
-    let is_repetition = ((is_sender && (way == WayIn::Copy || file.fetched_ms.is_some())) || is_old_payment())
+    let is_old_payment = || file.is_imported() && guarded_routes(state, account).next().is_some();
+    let awaits_guard = || state.queue.events_of_contents(file.blob).any(|run| run.route.has_guard());
+    let is_second_copy = || way == WayIn::Copy && (is_sender || is_old_payment() || awaits_guard());
+    let is_repetition = ((is_sender && file.fetched_ms.is_some()) || is_second_copy())
         && [from, to].iter().all(|path| state.share_around(account, path).is_some())
         && state.formats().has(crate::Feature::BalancedDays);
     if is_repetition { Err(SharedAgain { path: from.clone() }.into()) } else { Ok(()) }

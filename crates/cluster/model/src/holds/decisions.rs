@@ -109,6 +109,12 @@ pub(crate) fn release(
         };
         return Err(refusal(event, words));
     }
+    // An approval covers only the holds that its requester could see.
+    let requested_ms = by.and_then(|(_, credential)| approvals::requested_ms_of(state, credential));
+    let seen_ms = requested_ms.filter(|_| state.formats().has(crate::Feature::SafeRecovery)).unwrap_or(u64::MAX);
+    if gate::has_missed_cut_off_since(state, event, seen_ms) {
+        return Err(refusal(event, "held, and its cut-off has passed since this release was requested: decide again"));
+    }
     if request.withdraws_earlier {
         let twins = gate::earlier_copies(state, event).withdrawable;
         if twins.is_empty() {
@@ -117,9 +123,6 @@ pub(crate) fn release(
         twins.into_iter().for_each(|earlier| withdraw(state, earlier, event, &rejection));
     }
     let mut events = deliveries_of_run(state, event.run_id());
-    // An approval covers only the holds that its requester could see.
-    let requested_ms = by.and_then(|(_, credential)| approvals::requested_ms_of(state, credential));
-    let seen_ms = requested_ms.filter(|_| state.formats().has(crate::Feature::SafeRecovery)).unwrap_or(u64::MAX);
     events.retain(|other| {
         let is_held =
             other.id != event.id && matches!(other.state, EventState::Held { since_ms } if since_ms <= seen_ms);

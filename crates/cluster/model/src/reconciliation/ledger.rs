@@ -154,9 +154,13 @@ impl<'a> FileLedger<'a> {
         for copy in self.copies.iter_mut().filter(|copy| is_restart && copy.handover.run == plan.run) {
             copy.work = None;
         }
-        // A partner has moved a checked file to a route that may hold or reject it, but delivers nothing itself.
-        let is_handed_in = plan.occasion == Occasion::Arrival && former.is_some() && plan.steps.is_empty();
-        if is_handed_in && self.position(Obligation::is_open).is_none() {
+        // A moved or resubmitted file meets a route that may hold or reject it, but has no destination.
+        let is_checked_again = match plan.occasion {
+            Occasion::Arrival => former.is_some(),
+            Occasion::Resubmission => former.is_some() && self.position(Obligation::is_delivered).is_none(),
+            _ => false,
+        };
+        if is_checked_again && plan.steps.is_empty() && self.position(Obligation::is_open).is_none() {
             let recheck = Obligation::new(&Addressee::Undecided, Some(fact.at_ms));
             self.obligations.push(Obligation { is_recheck: true, ..recheck });
         }
@@ -316,11 +320,16 @@ impl<'a> FileLedger<'a> {
 
     /// Late files can add an earlier fact that has ended the wait: the same one, or the file's removal at the other site.
     fn note_readable(&mut self, fact: &Fact) {
-        let is_known = |one: &Obligation<'a>| one.is_delivered() && *one.destination == Addressee::Mailbox;
-        if self.position(Obligation::is_waiting).is_some() || self.position(is_known).is_none() {
+        if !self.is_in_mailbox() {
             let index = self.claim(&Addressee::Mailbox, None, fact.at_ms);
             self.obligations[index].end = Some((fact.at_ms, Discharge::Delivered));
+        } else if let Some(index) = self.position(|one| one.is_recheck && one.is_waiting()) {
+            self.obligations[index].end = Some((fact.at_ms, Discharge::Ended(ClosureKind::Void, "")));
         }
+    }
+
+    fn is_in_mailbox(&self) -> bool {
+        self.obligations.iter().any(|one| one.is_delivered() && *one.destination == Addressee::Mailbox)
     }
 
     fn doubt(&mut self, fact: &'a Fact, handover: &'a Handover) {
