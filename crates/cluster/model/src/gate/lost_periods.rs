@@ -43,11 +43,11 @@ pub(crate) fn note_refetched_file(gate: &mut Gate, file: TransferId, blob: BlobI
 }
 
 /// Marks an upload that has the bytes of a restored late file.
-pub(crate) fn note_late_twin(gate: &mut Gate, file: &crate::FileRecord, late: TransferId) {
-    if !super::standing::is_shared(file.transfer) {
-        gate.change_standing(file.transfer, |row| {
-            row.late_twin = Some(late);
-            row.add_contents([file.blob]);
+pub(crate) fn note_late_twin(gate: &mut Gate, file: TransferId, blob: BlobId, twin: TransferId) {
+    if !super::standing::is_shared(file) {
+        gate.change_standing(file, |row| {
+            row.late_twin = Some(twin);
+            row.add_contents([blob]);
         });
     }
 }

@@ -225,6 +225,13 @@ impl Objection {
             Self::Unjudged => format!(
                 "{path} has failed before its guard: if this step pays it, an earlier or altered copy may be paid too"
             ),
+            Self::LateTwin { file } if *file == Hold::UNKNOWN_FILE => {
+                format!("{path} was unavailable after a recovery: reject it if its sender has sent it again since")
+            }
+            Self::LateTwin { file } if *file > held => format!(
+                "{path} was unavailable after a recovery, and its sender has sent it again as transfer {file}: \
+                 reject it if that transfer was or will be delivered"
+            ),
             Self::LateTwin { file } => match crate::recovery::successor_of(passage.state, *file) {
                 Some(again) => format!(
                     "{path} has the contents of transfer {again}, and of transfer {file} from the old cluster: \

@@ -5,11 +5,12 @@
 use super::late_files::{LateChange, LateEffect, LateKey, LateRecord, LateRemark};
 use crate::files::{Arrival, WayIn};
 use crate::formats::Feature;
+use crate::holds::Hold;
 use crate::ids::{BlobId, TransferId};
 use crate::names::FilePath;
 use crate::state::State;
 use crate::table::{Table, row_digest};
-use crate::transfers::Transfer;
+use crate::transfers::{Transfer, TransferState};
 
 /// Long enough for a partner who was away, and shorter than the interval of a monthly standing order.
 const REMEMBERED_MS: u64 = 21 * 86_400_000;
@@ -53,9 +54,26 @@ pub(super) fn remember_uploads(state: &mut State, change: &LateChange, last_shar
 /// Call this when unavailable contents come back. Their sender may have been asked to repeat the upload.
 pub(super) fn remember_unavailable_upload(state: &mut State, contents: BlobId) {
     let row = state.transfers.by_blob().get(&contents).and_then(|id| state.transfer(*id));
-    if let Some(key) = row.and_then(|row| repeatable_key(state, row)) {
-        remember(state, key, None);
+    let Some((row, key)) = row.and_then(|row| Some((row, repeatable_key(state, row)?))) else { return };
+    let file = row.id;
+    let is_undelivered = row.state != TransferState::Processed || row.awaits_run();
+    if let Some(twin) = is_undelivered.then(|| repetition_of(state, row)).flatten() {
+        crate::gate::note_late_twin(&mut state.gate, file, contents, twin);
     }
+    remember(state, key, None);
+}
+
+/// The upload since the recovery that has the row's account and bytes. `UNKNOWN_FILE` if the transfer log may have dropped it.
+fn repetition_of(state: &State, row: &Transfer) -> Option<TransferId> {
+    let first = super::last_skipped_transfer(state).max(row.id.0) + 1;
+    let mut count = 0;
+    for (id, other) in state.transfers.range(TransferId(first)..=state.last_transfer().max(TransferId(first))) {
+        if other.account == row.account && other.sha256 == row.sha256 {
+            return Some(*id);
+        }
+        count += 1;
+    }
+    (first + count <= state.last_transfer().0).then_some(Hold::UNKNOWN_FILE)
 }
 
 fn repeatable_key(state: &State, row: &Transfer) -> Option<LateKey> {
@@ -78,7 +96,7 @@ pub(crate) fn note_repeated_upload(state: &mut State, arrival: &Arrival<'_>) {
     let earlier = LateKey::Repeatable(digest, TransferId(0))..LateKey::Repeatable(digest, file.transfer);
     let found = restored.range(earlier).find(|(_, record)| is_current(state, record)).map(|(key, _)| *key);
     if let Some(LateKey::Repeatable(_, late)) = found {
-        crate::gate::note_late_twin(&mut state.gate, file, late);
+        crate::gate::note_late_twin(&mut state.gate, file.transfer, file.blob, late);
     }
 }
 

@@ -171,6 +171,26 @@ fn the_repetition_of_an_upload_whose_contents_have_come_back_is_held() {
 }
 
 #[test]
+fn an_upload_whose_contents_come_back_after_its_repetition_is_held() {
+    for (bytes, is_held) in [(3, false), (2, true)] {
+        let mut state = sending_to_bank();
+        upload(&mut state, "a", "wages", 2, 2);
+        let mut sites = Sites::parting_at(state, &[2]);
+        let file = sites.new.file(&name("a"), &path("wages")).unwrap().clone();
+        upload(&mut sites.new, "a", "again", 3, bytes);
+        apply(&mut sites.new, [stage_command(BlobId(2), file.length, file.sha256, vec![RESERVE])]);
+
+        // The doubt of the recovery itself is not in question here.
+        let first = sites.new.queue.events().values().next().unwrap().id;
+        sites.new.apply(&operate(first, EventAction::Resolve(ResolveAnswer::DoItAgain))).ok();
+        claimed(&mut sites.new, RESERVE.0, 1);
+        change(&mut sites.new, first, RunChange::AskGate { now_ms: CREATED_MS });
+        let reason = sites.new.runs.hold(first).map(|hold| hold.reason.as_str()).unwrap_or_default();
+        assert_eq!(reason.contains("has sent it again as transfer"), is_held, "{reason}");
+    }
+}
+
+#[test]
 fn a_guard_that_does_not_remember_the_late_upload_leaves_its_repetition_held() {
     let mut sites = Sites::parting_at(sending_to_bank(), &[]);
     upload(&mut sites.old, "a", "wages", 2, 2);
