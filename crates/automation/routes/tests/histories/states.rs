@@ -64,7 +64,10 @@ impl World {
             .is_some_and(|reason| reason.starts_with("discarded") && reason.contains("may have been carried out"));
         let is_asked = (row.standing().state == TransferState::Paused || is_question_discarded)
             && known.causes.contains(&Cause::Recovery);
+        // Late files can bring back the hold of an upload that a release has made readable.
+        let is_held_again = self.setup.flow == Flow::SharedUploads && known.causes.contains(&Cause::Recovery);
         let has_failed_afterwards = is_given_up
+            || is_held_again
             || is_asked
             || row
                 .steps

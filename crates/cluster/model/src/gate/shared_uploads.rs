@@ -39,17 +39,22 @@ fn find_in_share<'a>(state: &'a State, event: &EventRecord, own: &FileSubject) -
     [&own.path].into_iter().chain(later.map(|name| &name.path)).find_map(find)
 }
 
-/// Whether a release would make the upload readable after a cut-off that was still ahead at `seen_ms`. No later step would hold it.
-pub(crate) fn has_missed_cut_off_since(state: &State, event: &EventRecord, seen_ms: u64) -> bool {
+/// Whether a release that was requested at `seen_ms` would overrule something newer: a cut-off, or a twin that has become readable. No
+/// later step would hold the upload.
+pub(crate) fn is_release_outdated(state: &State, event: &EventRecord, seen_ms: u64) -> bool {
+    let Some(own) = awaiting_readers(state, event) else { return false };
     let is_missed = |at_ms: &u64| seen_ms < *at_ms && *at_ms <= state.clock_ms();
-    awaiting_readers(state, event).is_some() && state.runs.cut_offs_ms(event.id).iter().any(is_missed)
+    let is_new = |twin: &TransferId| state.transfer(*twin).is_some_and(|row| row.last_fact_ms() > Some(seen_ms));
+    state.runs.cut_offs_ms(event.id).iter().any(is_missed) || state.gate.twins_of(own.transfer).iter().any(is_new)
 }
 
 /// Call this whenever the run may have passed its last check.
 pub(crate) fn note_readable_upload(state: &mut State, event: &EventRecord) {
     let Some(own) = awaiting_readers(state, event) else { return };
     let found = find_in_share(state, event, own).filter(|(file, _)| !is_withheld_from_others(state, file, None));
-    let Some((_, digest)) = found else { return };
+    // A restore of late files ends the run before it removes a file that the old site has overwritten.
+    let is_gone = state.transfer(own.transfer).is_some_and(|row| row.mark() == Some(&Undelivered::Gone));
+    let Some((_, digest)) = found.filter(|_| !is_gone) else { return };
 
     let file = own.transfer;
     let step = event.route.steps.len() as u32;

@@ -112,8 +112,11 @@ pub(crate) fn release(
     // An approval covers only the holds that its requester could see.
     let requested_ms = by.and_then(|(_, credential)| approvals::requested_ms_of(state, credential));
     let seen_ms = requested_ms.filter(|_| state.formats().has(crate::Feature::SafeRecovery)).unwrap_or(u64::MAX);
-    if gate::has_missed_cut_off_since(state, event, seen_ms) {
-        return Err(refusal(event, "held, and its cut-off has passed since this release was requested: decide again"));
+    if gate::is_release_outdated(state, event, seen_ms) {
+        return Err(refusal(
+            event,
+            "held, and since this release was requested, its cut-off has passed or a twin was shared: decide again",
+        ));
     }
     if request.withdraws_earlier {
         let twins = gate::earlier_copies(state, event).withdrawable;

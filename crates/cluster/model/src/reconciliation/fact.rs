@@ -53,7 +53,7 @@ pub(super) enum FactKind {
     SideFile(Box<SideDelivery>),
     HoldMail(Box<HoldMail>),
     TwinRefused(Box<RefusedTwin>),
-    /// The readers of a shared folder can take the upload.
+    /// The readers of a shared folder can take the file.
     Readable,
 }
 

@@ -6,7 +6,7 @@ use super::plans::owed;
 use super::recording::{is_recording, record};
 use crate::ids::{Sha256, TransferId};
 use crate::queue::EventRecord;
-use crate::routes::ShareOutlook;
+use crate::routes::{ShareOutlook, Step, passing_steps};
 use crate::state::State;
 use crate::transfers::DeliveryId;
 
@@ -47,6 +47,11 @@ pub(crate) fn note_shared_copy(
     if earlier.is_none() {
         if state.transfer(file).is_some() || state.history.open_transfers().contains(&file) {
             record(state, vec![(vec![file], FactKind::Arrived(Box::new(handover)))]);
+        }
+        // The rest of a run that has no other destination and no check ahead cannot take the file back.
+        let mut ahead = event.route.steps.iter().skip(step as usize);
+        if event.file().is_some() && passing_steps(&event.route.steps).next().is_none() && !ahead.any(Step::is_check) {
+            note_readable(state, file);
         }
         return;
     }

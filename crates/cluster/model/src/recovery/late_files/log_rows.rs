@@ -72,7 +72,13 @@ impl Planner<'_> {
                 && !sites.new.transfers.contains(&old_row.id)
                 && !sites.old.may_have_delivered(old_row.id)
         };
-        if let Some(again) = successor.filter(|again| *again != row.id && (is_unfinished || is_waiting())) {
+        let lacks_name =
+            old_row.mark() == Some(&Undelivered::TemporaryName) && !sites.new.transfers.contains(&old_row.id);
+        if let Some(again) = successor.filter(|again| *again != row.id && (is_unfinished || lacks_name || is_waiting()))
+        {
+            if lacks_name {
+                row.set_mark(None);
+            }
             (row.state, row.failure) = self.end_of_repeated(old_row, again);
             if !is_unfinished || !sites.old.awaits_last_deliveries(old_row) || sites.has_delivery_gone_ahead(old_row) {
                 row.leave_work_to(again, sites.promoted_ms());
