@@ -35,6 +35,7 @@ fn text_of(command: &Command) -> String {
         ", source_sha256: None",
         ", scim_holders: None",
         ", metadata_signers: None",
+        ", host: None",
         ", confirmed_role: None, was_deactivated: false",
     ];
     let text = added.iter().fold(format!("{command:?}"), |text, field| text.replace(field, ""));
