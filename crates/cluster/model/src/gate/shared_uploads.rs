@@ -52,8 +52,8 @@ pub(crate) fn is_release_outdated(state: &State, event: &EventRecord, seen_ms: u
 pub(crate) fn note_readable_upload(state: &mut State, event: &EventRecord) {
     let Some(own) = awaiting_readers(state, event) else { return };
     let found = find_in_share(state, event, own).filter(|(file, _)| !is_withheld_from_others(state, file, None));
-    // A restore of late files ends the run before it removes a file that the old site has overwritten.
-    let is_gone = state.transfer(own.transfer).is_some_and(|row| row.mark() == Some(&Undelivered::Gone));
+    // A restore of late files ends the run before it removes a file that the old site has overwritten or continued.
+    let is_gone = state.transfer(own.transfer).is_some_and(|row| row.mark().is_some() || row.continued_by().is_some());
     let Some((_, digest)) = found.filter(|_| !is_gone) else { return };
 
     let file = own.transfer;
