@@ -99,8 +99,8 @@ fn notes_on_copies(hold: &HoldView, choice: HoldAnswer) -> Vec<String> {
         if choice == HoldAnswer::ReplaceEarlier {
             format!("transfer {id} is now withdrawn")
         } else {
-            format!("the earlier copy, transfer {id}, is still open or can be resubmitted: a destination that has neither yet \
-                 gets only one of the two without a further release, but different destinations get one each")
+            format!("the earlier copy, transfer {id}, is still open or can be resubmitted: if both go to a destination that has no copy yet, \
+                 the second is held there; different destinations get one each")
         }
     });
     hold.earlier_deliveries.iter().cloned().chain(last).collect()

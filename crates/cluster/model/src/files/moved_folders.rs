@@ -33,6 +33,7 @@ impl Relocation<'_> {
         if is_small(folder) {
             return self.check_each_file(state, folder, state.clock_ms().max(now_ms));
         }
+        crate::gate::check_large_folder_in_share(state, self.account, self.from, self.to)?;
         if !routes::file_routes(state, self.account).any(|(_, route)| self.brings_files_to(state, route)) {
             return Ok(());
         }
@@ -47,6 +48,7 @@ impl Relocation<'_> {
         for (rest, file) in Walk::of(folder).files() {
             let Ok(from) = FilePath::parse(&format!("{}/{rest}", self.from)) else { continue };
             let Ok(to) = FilePath::parse(&format!("{}/{rest}", self.to)) else { continue };
+            crate::gate::check_name_in_share(state, self.way, self.account, &from, &to, file)?;
             match plan_new_name(state, self.way, self.account, &from, &to, file, now_ms) {
                 Err(rejection @ (Rejection::Routes(_) | Rejection::Queue(_))) => return Err(rejection),
                 Ok(routing) if routing.route().is_some() => {

@@ -417,7 +417,8 @@ pub(crate) fn note_rejection(state: &mut State, event: &EventRecord, bar: Option
             row.bar = bar.filter(|_| held.contains(&file) && !is_shared(file)).or(row.bar);
         });
         let rejected = state.gate.standings.get(&file).filter(|row| held.contains(&file) && !row.has_left);
-        if let Some(late) = rejected.and_then(|row| row.late_twin) {
+        let is_earlier = |late: &TransferId| *late != crate::Hold::UNKNOWN_FILE && *late < file;
+        if let Some(late) = rejected.and_then(|row| row.late_twin).filter(is_earlier) {
             crate::recovery::note_rejected_repetition(state, file, late);
         }
     }

@@ -95,8 +95,8 @@ pub(crate) use places::note_places;
 pub(crate) use refusals::has_failed_to_send;
 pub(crate) use shared_uploads::{is_release_outdated, note_readable_upload, note_unread_upload, unread_upload};
 pub(crate) use shares::{
-    awaited_sharing, awaits_guard, check_name_in_share, collectable_twin, doubt_in_share, has_entered_share,
-    has_entered_share_in, note_collectable_repetition, note_collectable_twin, note_doubt_in_share,
+    awaited_sharing, awaits_guard, check_large_folder_in_share, check_name_in_share, collectable_twin, doubt_in_share,
+    has_entered_share, has_entered_share_in, note_collectable_repetition, note_collectable_twin, note_doubt_in_share,
 };
 pub(crate) use standing::{Bar, note_results, note_selection};
 pub(crate) use uploads::{begin_upload, forget_upload};

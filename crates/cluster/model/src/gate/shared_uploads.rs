@@ -44,7 +44,9 @@ fn find_in_share<'a>(state: &'a State, event: &EventRecord, own: &FileSubject) -
 pub(crate) fn is_release_outdated(state: &State, event: &EventRecord, seen_ms: u64) -> bool {
     let Some(own) = awaiting_readers(state, event) else { return false };
     let is_missed = |at_ms: &u64| seen_ms < *at_ms && *at_ms <= state.clock_ms();
-    let is_new = |twin: &TransferId| state.transfer(*twin).is_some_and(|row| row.last_fact_ms() > Some(seen_ms));
+    let is_new = |twin: &TransferId| {
+        has_entered_share(state, *twin) && state.transfer(*twin).is_some_and(|row| row.last_fact_ms() > Some(seen_ms))
+    };
     state.runs.cut_offs_ms(event.id).iter().any(is_missed) || state.gate.twins_of(own.transfer).iter().any(is_new)
 }
 

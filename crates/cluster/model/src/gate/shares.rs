@@ -143,6 +143,19 @@ pub(crate) fn check_name_in_share(
     if is_repetition { Err(SharedAgain { path: from.clone() }.into()) } else { Ok(()) }
 }
 
+/// Like [`check_name_in_share`], for a folder with more files than one command can examine.
+pub(crate) fn check_large_folder_in_share(
+    state: &State,
+    account: &AccountName,
+    from: &FilePath,
+    to: &FilePath,
+) -> Result<(), Rejection> {
+    let may_repeat = guarded_routes(state, account).next().is_some()
+        && [from, to].iter().all(|path| state.share_around(account, path).is_some())
+        && state.formats().has(crate::Feature::BalancedDays);
+    if may_repeat { Err(SharedAgain { path: from.clone() }.into()) } else { Ok(()) }
+}
+
 /// Makes the guard's hold one that no bulk release ends.
 pub(crate) fn note_collectable_twin(gate: &mut Gate, event: &EventRecord, twin: TransferId) {
     let objection = event.file().map(|own| (Objection::Continues { file: twin }, own.transfer));

@@ -221,8 +221,8 @@ pub fn dormant_makers(state: &State) -> Vec<String> {
 pub fn restored_by_source(name: &AccountName, password: &crate::Password) -> Option<String> {
     let source = &password.directory_person().filter(|person| !person.is_gone)?.directory;
     Some(format!(
-        "{source} decides about {name}, and undoes this at the next login or refresh, also for a person who was disabled: \
-         make the change there, or keep {name} here and disabled"
+        "{source} restores {name} at the next login or refresh, and enables a removed person again: \
+         make the change there, or disable {name} instead"
     ))
 }
 

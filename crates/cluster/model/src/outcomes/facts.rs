@@ -240,6 +240,8 @@ pub(crate) fn note_end(state: &mut State, event: &EventRecord, end: EventEnd, fa
     let is_stopped_repetition = end == EventEnd::Cancelled
         && failure.is_none()
         && state.runs.run_notes(event.id).is_some_and(|notes| notes.repeats_processed);
+    // A route that only checks has processed a file that may still await its schedule.
+    let delivers = passing_steps(&event.route.steps).next().is_some();
     for file in watched {
         change(state, &event.account, file, |state, row| {
             row.work.runs.remove(&event.id);
@@ -249,7 +251,8 @@ pub(crate) fn note_end(state: &mut State, event: &EventRecord, end: EventEnd, fa
                     .places
                     .retain(|one| is_awaited(state, one) || (is_completed && is_left_to_schedule(state, event, one)));
                 // The sender has had its answer, so only a mail needs this outcome.
-                row.work.is_delivered |= is_stopped_repetition && row.answers.routes.is_empty();
+                let has_left = delivers || gate::has_entered_share(state, file);
+                row.work.is_delivered |= is_stopped_repetition && has_left && row.answers.routes.is_empty();
                 row.work.is_superseded = end == EventEnd::Cancelled && failure.is_none();
                 row.work.fault = fault.filter(|_| event.file().is_some_and(|own| own.transfer == file));
             }

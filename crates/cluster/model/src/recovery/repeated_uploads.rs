@@ -8,12 +8,15 @@ use crate::formats::Feature;
 use crate::holds::Hold;
 use crate::ids::{BlobId, TransferId};
 use crate::names::FilePath;
+use crate::parameters::ROUND_IDS;
 use crate::state::State;
 use crate::table::{Table, row_digest};
 use crate::transfers::{Transfer, TransferState};
 
 /// Long enough for a partner who was away, and shorter than the interval of a monthly standing order.
 const REMEMBERED_MS: u64 = 21 * 86_400_000;
+/// The transfers that one returning file is compared with.
+const EXAMINED_MAX: usize = 10_000;
 
 fn is_temporary(state: &State, path: &FilePath) -> bool {
     crate::parameters::temporary_names(state).contain(path.file_name())
@@ -63,17 +66,18 @@ pub(super) fn remember_unavailable_upload(state: &mut State, contents: BlobId) {
     remember(state, key, None);
 }
 
-/// The upload since the recovery that has the row's account and bytes. `UNKNOWN_FILE` if the transfer log may have dropped it.
+/// The later upload that has the row's account and bytes. `UNKNOWN_FILE` unless all transfers since the row's recovery could be read.
 fn repetition_of(state: &State, row: &Transfer) -> Option<TransferId> {
-    let first = super::last_skipped_transfer(state).max(row.id.0) + 1;
-    let mut count = 0;
-    for (id, other) in state.transfers.range(TransferId(first)..=state.last_transfer().max(TransferId(first))) {
+    let last_skipped = super::last_skipped_transfer(state).max(row.id.0);
+    let mut read = 0;
+    for (id, other) in state.transfers.range(TransferId(row.id.0 + 1)..).take(EXAMINED_MAX) {
         if other.account == row.account && other.sha256 == row.sha256 {
             return Some(*id);
         }
-        count += 1;
+        read += u64::from(id.0 > last_skipped && *id <= state.last_transfer());
     }
-    (first + count <= state.last_transfer().0).then_some(Hold::UNKNOWN_FILE)
+    let follows_two_recoveries = last_skipped / ROUND_IDS > row.id.0 / ROUND_IDS + 1;
+    (follows_two_recoveries || last_skipped + read < state.last_transfer().0).then_some(Hold::UNKNOWN_FILE)
 }
 
 fn repeatable_key(state: &State, row: &Transfer) -> Option<LateKey> {

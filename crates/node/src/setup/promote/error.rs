@@ -45,7 +45,8 @@ pub enum PromoteError {
     Unconfirmed,
     #[error(
         "{times}, and the two differed while the cluster worked, so the promotion could delete files early: correct the clock; \
-         if it is right, start the reserve and run 'flotilla clock confirm', or delete {progress_file:?} if the main cluster is lost"
+         if it is right, start the reserve and run 'flotilla clock confirm', or, if the main cluster is lost, \
+         save the report of 'flotilla reserve rehearse' and delete {progress_file:?}, without which the possible loss is unknown"
     )]
     ClockAhead { times: String, progress_file: PathBuf },
     #[error("the old cluster has no file {name:?}: name it as ACCOUNT/PATH")]

@@ -144,9 +144,10 @@ async fn fetch(
 fn judge(verdict: ReconciliationVerdict) -> Result<()> {
     match verdict {
         ReconciliationVerdict::Closed => Ok(()),
-        ReconciliationVerdict::Open => {
-            Err(coded(INCOMPLETE, "files were open at the end of the period: see 'flotilla transfer show FILE'"))
-        }
+        ReconciliationVerdict::Open => Err(coded(
+            INCOMPLETE,
+            "files were open at the end of the period, or have an unknown outcome: see 'flotilla transfer show FILE'",
+        )),
         ReconciliationVerdict::Repeated => {
             Err(coded(CHECK_FAILED, "files were delivered again: check them with their receivers"))
         }

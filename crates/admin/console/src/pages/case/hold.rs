@@ -29,10 +29,19 @@ pub(super) struct HoldFacts {
     /// The fate of a copy is unknown, for example because it is on its way.
     may_have_arrived: bool,
     can_withdraw: bool,
+    /// The numbers of the copies that a release can withdraw, unless that is only the named twin.
+    other_versions: Vec<String>,
     is_repetition: bool,
     is_of_several_files: bool,
     release_needs_approval: bool,
     rejection_needs_approval: bool,
+}
+
+fn other_versions(hold: &HoldView) -> Vec<String> {
+    let named = hold.earlier.as_ref().map(|earlier| earlier.transfer);
+    let is_only_named = hold.also_withdrawable.is_empty() && hold.withdrawable == named;
+    let all = hold.withdrawable.iter().chain(&hold.also_withdrawable);
+    all.filter(|_| !is_only_named).map(|id| format!("file {id}")).collect()
 }
 
 impl HoldFacts {
@@ -60,6 +69,7 @@ impl HoldFacts {
             has_covering_copy: has_covering_copy(state, event),
             may_have_arrived: hold.earlier_deliveries.iter().any(|line| line.contains("may have")),
             can_withdraw: hold.withdrawable.is_some(),
+            other_versions: other_versions(hold),
             is_repetition: hold.is_repetition(),
             is_of_several_files: event.held_files.as_ref().is_some_and(|files| files.count > 1),
             release_needs_approval: needs_approval || (guards_repetition && hold.is_repetition()),
@@ -72,6 +82,11 @@ impl HoldFacts {
         let to = only_to.map(|name| format!(" to {name}")).unwrap_or_default();
         match &self.twin {
             _ if self.is_of_several_files => format!("Several files are held together. Should they continue{to}?"),
+            Some(twin) if !self.other_versions.is_empty() && !self.is_repetition => {
+                format!(
+                    "This looks like a further version of {twin}, and an earlier one is still open. Which one should be sent{to}?"
+                )
+            }
             Some(twin) if self.can_withdraw && self.is_repetition => format!(
                 "This looks like a second copy of {twin}, which a receiver may already have. Send it{to} anyway?"
             ),
@@ -114,8 +129,12 @@ impl HoldFacts {
             rejection.style = "primary";
         }
         if self.can_withdraw {
-            let instead = "The other copy is withdrawn, but nothing is recalled.";
-            let mut instead = self.release("replace", "Send this one instead", instead);
+            let effect = if self.other_versions.is_empty() {
+                "The other copy is withdrawn, but nothing is recalled.".to_owned()
+            } else {
+                format!("This withdraws {}, but nothing is recalled.", self.other_versions.join(" and "))
+            };
+            let mut instead = self.release("replace", "Send this one instead", &effect);
             if is_identical && !self.is_repetition && !self.may_have_arrived && !self.has_other_findings {
                 instead.style = "primary";
             }

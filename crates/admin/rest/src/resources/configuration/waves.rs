@@ -94,7 +94,11 @@ impl Planner<'_> {
         if step_of(&stored, "schedule").is_some_and(|step| step["paused"] != true) {
             let steps = entry.fields.get_mut("steps").and_then(Value::as_array_mut).into_iter().flatten();
             for step in steps.filter(|step| step["type"] == "schedule").filter_map(Value::as_object_mut) {
-                step.remove("paused");
+                if step.remove("paused").is_some_and(|paused| paused == true)
+                    && self.report.warnings.len() < LEFT_OVER_SHOWN
+                {
+                    self.report.warnings.push(format!("{} keeps running, because its account has moved", entry.item));
+                }
             }
         }
     }
