@@ -9,8 +9,8 @@ pub(crate) fn report_unused(state: &mut State, id: GrantId, grant: &Grant) {
     let Some(link) = grant.link().filter(|link| matches!(link.maker, LinkMaker::Run(_))) else { return };
     let mut lines = Vec::new();
     for file in link.files().iter().filter(|one| one.downloads == 0).map(|one| &one.file) {
-        let is_stored = state.has_live_contents(file.blob) || state.archive.received(file.transfer).is_some();
-        let remedy = if is_stored { "" } else { ", which may no longer be stored: ask its sender for it" };
+        let is_stored = state.has_live_contents(file.blob);
+        let remedy = if is_stored { "" } else { ", which may no longer be stored, except in the archive" };
         lines.push(format!("- {}, number {}{remedy}", file.path, file.transfer));
     }
     if lines.is_empty() || !state.formats().has(Feature::BalancedDays) {
