@@ -184,7 +184,16 @@ fn fixed(name: &str) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use super::{fixed, name};
+    use super::{SUBJECTS_MAX, State, fixed, name, with_kept};
+
+    #[test]
+    fn the_notice_of_a_removed_provider_says_if_it_leaves_people_out() {
+        let of =
+            |count| with_kept(&format!("provider-removed:{}", vec!["ann"; count].join(",")), &State::default(), "");
+        assert_eq!(of(2).as_deref(), fixed("provider-removed"));
+        assert!(of(SUBJECTS_MAX + 1).unwrap().contains("More administrators have left"));
+        assert_eq!(with_kept("provider-removed:ann,<b>", &State::default(), ""), None);
+    }
 
     #[test]
     fn only_predefined_notices_are_shown() {
