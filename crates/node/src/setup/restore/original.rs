@@ -52,12 +52,14 @@ pub(crate) enum WorkingOriginal {
          stop its cluster and start this node again, or delete original.json in the data folder if that cluster is unrelated"
     )]
     Unrecognised { address: String },
-    #[error(
-        "the original cluster has worked since this restore, so --run-pending-steps could deliver files twice: \
-         restore again into an empty folder, without that option"
-    )]
-    WaiverDisproved,
 }
+
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the original cluster has worked since this restore, so --run-pending-steps could deliver files twice: \
+     restore again into an empty folder, without that option"
+)]
+pub(crate) struct WaiverDisproved;
 
 fn note_file(dir: &DataDir) -> PathBuf {
     dir.root().join("original.json")
@@ -118,7 +120,7 @@ impl OriginalCluster {
             return Err(working.into());
         }
         if original.was_seen_working {
-            return Err(WorkingOriginal::WaiverDisproved.into());
+            return Err(WaiverDisproved.into());
         }
         let now_ms = now_ms();
         if original.restored_ms.is_none_or(|at_ms| now_ms > at_ms.saturating_add(PROMPT_START_MS)) {
