@@ -5,11 +5,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::data_dir::{DataDir, DataDirError};
 
-/// Contents of `reserve.json`. Times are on the reserve's clock.
+/// Contents of `reserve.json`. Times are the cluster's, as the reserve knew it, except for `host_ms`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReserveProgress {
     /// The last moment at which a primary confirmed that the reserve's state was current.
     pub contact_ms: u64,
+    /// The machine's own clock at that contact.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host_ms: Option<u64>,
     /// The log index of that state, which is committed.
     pub applied_index: u64,
     /// The reserve has everything that was acknowledged before this moment, including the contents.
@@ -33,7 +36,8 @@ impl ReserveProgress {
     pub(super) fn of(report: &ReserveReport, hand_over: Option<u64>) -> Self {
         let ReserveReport { contact_ms, applied_index, complete_ms, missing_files, missing_bytes, .. } = *report;
         let obstacle = report.obstacle.clone();
-        Self { contact_ms, applied_index, complete_ms, missing_files, missing_bytes, obstacle, hand_over }
+        let host_ms = Some(flotilla_clock::machine_ms());
+        Self { contact_ms, host_ms, applied_index, complete_ms, missing_files, missing_bytes, obstacle, hand_over }
     }
 
     /// Returns when the file is synced.

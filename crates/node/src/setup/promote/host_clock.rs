@@ -8,7 +8,7 @@ use flotilla_model::State;
 
 use super::PromoteError;
 
-/// Refuses a clock that was already far ahead at `contact_ms`, when the reserve last followed its cluster. Otherwise a long outage and a
+/// Refuses a clock that was already far ahead when the reserve last followed its cluster, and showed `contact_ms`. Otherwise a long outage and a
 /// wrong clock look alike, so the result is a warning.
 pub(super) fn check(
     state: &State,

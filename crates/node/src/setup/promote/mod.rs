@@ -108,7 +108,7 @@ pub async fn prepare_promotion(options: PromoteOptions, is_forced: bool) -> Resu
     let old_nodes = data.check_allowed(is_forced).await?;
     blocking(move |_| {
         let full_disk = room::check(&data)?;
-        let contact_ms = data.folder.progress.as_ref().map(|progress| progress.contact_ms);
+        let contact_ms = data.folder.progress.as_ref().and_then(|progress| progress.host_ms);
         let progress_file = data.folder.dir.reserve_progress();
         let late_clock = host_clock::check(&data.replayed.state, contact_ms, flotilla_clock::now_ms(), &progress_file)?;
         let mut findings = PromotionFindings::of(&data, is_forced, old_nodes)?;
