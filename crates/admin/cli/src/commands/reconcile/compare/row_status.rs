@@ -25,6 +25,8 @@ pub(super) struct RowJudge<'a> {
     status_columns: BTreeSet<usize>,
     /// The words in the rows of confirmed deliveries, with their columns.
     of_arrivals: BTreeSet<(usize, String)>,
+    /// The columns that may confirm an arrival, and in which no confirmed delivery has an empty cell.
+    filled_columns: BTreeSet<usize>,
 }
 
 impl<'a> RowJudge<'a> {
@@ -36,16 +38,26 @@ impl<'a> RowJudge<'a> {
         let confirmed = &entries_of(false) - &entries_of(true);
         let confirmed_rows = confirmed.iter().filter_map(|entry| list.entries.get(entry)).flatten();
         let headings = list.left_out.iter().flat_map(|row| words_by_column(row));
+        let status_columns: BTreeSet<_> =
+            headings.filter(|(_, word)| has(STATUS_HEADINGS, word)).map(|(index, _)| index).collect();
+        let all_words = list.entries.values().flatten().flat_map(|row| words_by_column(row));
+        let mut filled_columns = status_columns.clone();
+        filled_columns.extend(all_words.filter(|(_, word)| has(CONFIRMATIONS, word)).map(|(index, _)| index));
+        filled_columns.retain(|index| confirmed_rows.clone().all(|row| !row.cell(*index).is_empty()));
         Self {
             compared: list.column.index,
             destination: &sent.destination,
-            status_columns: headings.filter(|(_, word)| has(STATUS_HEADINGS, word)).map(|(index, _)| index).collect(),
+            status_columns,
+            filled_columns,
             of_arrivals: confirmed_rows.flat_map(|row| words_by_column(row)).collect(),
         }
     }
 
     /// A name such as `error-log.xml` says nothing about its arrival, so the cells that identify the file do not count.
     pub(super) fn may_deny_arrival(&self, row: &ListedRow, files: &[&DeliveredFile]) -> bool {
+        if self.filled_columns.iter().any(|index| row.cell(*index).is_empty()) {
+            return true;
+        }
         let names: BTreeSet<_> = files.iter().flat_map(|file| file.entries(DeliveredFile::NAME)).collect();
         let values = files.iter().flat_map(|file| &file.values).map(|value| value.text.as_str());
         let own = files.iter().map(|file| file.path.as_str()).chain(values).chain([self.destination]);

@@ -151,6 +151,8 @@ fn a_row_with_an_unexplained_word_or_code_proves_nothing() {
     let files = [file(1, "a.xml", "A1"), unknown(2, "error.xml", "B1")];
     for (heading, confirmed, in_doubt, is_proven) in [
         ("Note", "ok", "geweigerd", false),
+        ("Note", "ok", "", false),
+        ("Error", "", "", true),
         ("Note", "ok", "received but unreadable", false),
         ("Note", "rejected", "rejected", false),
         ("Note", "ontvangen", "ontvangen", true),
