@@ -235,9 +235,7 @@ async fn an_importers_file_moves_no_wave_back() {
 
     let job = |paused: bool, guard: &str| {
         let schedule = format!("{{type = 'schedule', every = '1h', paused = {paused}}}");
-        format!(
-            "[schedules.acme.nightly]\nsteps = [{schedule}, {{type = 'select'}}, {guard} {{type = 'delete'}}]\n"
-        )
+        format!("[schedules.acme.nightly]\nsteps = [{schedule}, {{type = 'select'}}, {guard} {{type = 'delete'}}]\n")
     };
     let guard = "{type = 'guard', same = ['contents']},";
     client.apply_configuration(&request(&(wave + &job(false, guard)))).await.unwrap();
