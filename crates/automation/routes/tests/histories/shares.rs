@@ -1,5 +1,5 @@
-//! The account that collects payments from the senders' shared folders. A download passes no gate, so the reader looks after
-//! every action and every move of a worker. It leaves the files in place, and remembers the names that it has collected.
+//! The account that collects payments from the senders' shared folders. A download passes no gate, so the reader checks the folders
+//! after each action and each move of a worker. The reader leaves the files in place, and remembers their names.
 
 use std::collections::BTreeSet;
 
