@@ -6,7 +6,9 @@
 //! | `codes` | the mailed codes and the sessions of links |
 //! | `credential_changes` | what a changed credential or contact ends, and who is told |
 //! | `invitations` | the use, approval and end of invitations |
-//! | `leavers` | the grants, credentials and addresses of former staff |
+//! | `leavers` | the passwords and tokens that former staff have set for colleagues |
+//! | `left_addresses` | the invitations and mail addresses that former staff have entered |
+//! | `left_logins` | the passwords and keys that former staff have set for partners |
 //! | `mail` | the cluster's own mail and its limits |
 //! | `resets` | password resets |
 
@@ -15,6 +17,8 @@ mod codes;
 mod credential_changes;
 mod invitations;
 mod leavers;
+mod left_addresses;
+mod left_logins;
 mod mail;
 mod resets;
 
