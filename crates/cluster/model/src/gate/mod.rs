@@ -23,7 +23,7 @@
 //! | `late` | the facts that a restore of late files brings |
 //! | `collectors` | the guards of schedules and other accounts that a run's files have yet to reach |
 //! | `lost_periods` | the questions after a recovery |
-//! | `old_fetches` | files that may have been fetched before the gate too |
+//! | `old_fetches` | files that may have been fetched before |
 //! | `follow_ups` | triggers and commands that a recovery has parted from their files |
 //! | `adoption` | the standings of files from before the gate |
 //! | `expiry`, `snapshot` | the end of a standing; the tables in a snapshot |

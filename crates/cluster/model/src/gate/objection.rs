@@ -64,7 +64,7 @@ pub(super) enum Objection {
         file: TransferId,
         count: u32,
     },
-    /// The same file may have been fetched before the upgrade.
+    /// The same file may have been fetched before, with another time.
     OldFetch,
     /// The file has arrived before this recovery, and the event still owes its trigger or its commands.
     LateFollowUp {
@@ -218,7 +218,10 @@ impl Objection {
                 file.in_words(),
                 passage.substitutes_in_words(held, *file)
             ),
-            Self::OldFetch => format!("{path} may repeat the file of that name that was fetched before the upgrade"),
+            Self::OldFetch => format!(
+                "{path} may be the file that was last fetched under its name, with only a new time or new metadata: \
+                 release it if the partner has sent a new file"
+            ),
             Self::UncertainDownload => format!(
                 "{path} may be incomplete, or repeat the previous download of its name: ask the partner what was sent"
             ),

@@ -1,4 +1,5 @@
-//! Fetches from before release 0.11 have no checksum, so the next version of such a file may be the same file with another time.
+//! The next version of a file that was left at its site may be the same file with another time. Fetches from before release 0.11 have
+//! no checksum that would show it.
 //! The step itself marks other downloads that may be copies, or incomplete.
 
 use super::Gate;

@@ -85,7 +85,7 @@ pub(super) struct Standing {
     /// The earlier twins of which a guard knows only that they begin like this file.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) lookalikes: BTreeSet<TransferId>,
-    /// The file may have the contents of its previous version, which was fetched before the upgrade.
+    /// The file may have the contents of its previous version, which `fetch` has left at the site.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) may_repeat_old_fetch: bool,
     /// An old site has quarantined the file. The row never expires, because the contents of earlier results are unknown.

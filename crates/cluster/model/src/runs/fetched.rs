@@ -70,6 +70,13 @@ impl Runs {
     }
 }
 
+impl State {
+    /// Whether the gate holds the [repetitions](FetchedFile::is_repeated_by) that this run fetches. Files that are passed on start no route.
+    pub fn holds_repeated_fetches(&self, event: &EventRecord) -> bool {
+        self.parameters.asks_when_in_doubt() && !event.route.passes_on()
+    }
+}
+
 pub(super) fn store_fetched(
     state: &mut State,
     event: &EventRecord,
@@ -80,7 +87,7 @@ pub(super) fn store_fetched(
     file: &EncodedCommand,
 ) -> Result<(), Rejection> {
     let Some((mut command, None)) = file.decode_file() else { return Err(Rejection::NestedCommand) };
-    let FileStored { account, path, blob, sha256, .. } = &mut command;
+    let FileStored { account, path, blob, sha256, length, .. } = &mut command;
     // The file is only certain to be new if the attempt that saw it started after the deletion.
     let is_sent_again = |row: &FetchedFile| {
         row.fate == RemoteFate::Deleted
@@ -89,8 +96,10 @@ pub(super) fn store_fetched(
     if state.runs.fetched.get(&key).is_some_and(|row| row.version == version && !is_sent_again(row)) {
         return Ok(());
     }
-    let may_repeat =
-        state.runs.fetched.get(&key).is_some_and(|row| crate::gate::may_repeat_old_fetch(state, row, *sha256));
+    let earlier = state.runs.fetched.get(&key);
+    let may_repeat = earlier.is_some_and(|row| crate::gate::may_repeat_old_fetch(state, row, *sha256));
+    let is_held_repetition =
+        earlier.is_some_and(|row| row.is_repeated_by(*sha256, *length)) && state.holds_repeated_fetches(event);
     state.runs.forget_deleted_files(version, state.header.clock_ms);
     let checksum = legacy::has_gate(state).then_some(*sha256);
     let since_ms = state.header.clock_ms;
@@ -115,10 +124,11 @@ pub(super) fn store_fetched(
     let modified_ms = modified_ms.filter(|time_ms| files::check_time(state, Some(*time_ms)).is_ok());
     let stored = files::record_file(state, &command, target.modified_at(modified_ms));
     if let Outcome::FileStored { transfer, .. } = stored {
-        if may_repeat {
+        let is_marked = state.runs.take_mark(FetchedFile::UNCERTAIN_DOWNLOADS, command.sha256);
+        if may_repeat || (is_held_repetition && !is_marked) {
             crate::gate::note_old_fetch(&mut state.gate, transfer, command.blob);
         }
-        if state.runs.take_mark(FetchedFile::UNCERTAIN_DOWNLOADS, command.sha256) {
+        if is_marked {
             crate::gate::note_uncertain_download(&mut state.gate, transfer, command.blob);
         }
         let is_doubted = crate::recovery::take_fetch_doubt(state, event, step, key.1, modified_ms);

@@ -24,6 +24,11 @@ impl FetchedFile {
     /// The source of the marks that make the gate hold a download. The name of a mark is the checksum of the contents.
     pub const UNCERTAIN_DOWNLOADS: Sha256 = Sha256([0xff; 32]);
 
+    /// Whether a further version with these contents may be the same file with another time. Empty files are signals, and always equal.
+    pub fn is_repeated_by(&self, checksum: Sha256, length: u64) -> bool {
+        self.fate != RemoteFate::Deleted && self.checksum == Some(checksum) && length > 0
+    }
+
     /// Whether the file has been gone for a day. The next report that it is missing removes the row.
     pub fn is_long_gone(&self, now_ms: u64) -> bool {
         self.fate != RemoteFate::Present && self.since_ms + 86_400_000 <= now_ms

@@ -30,6 +30,8 @@ const LINKED: &str = "the same file was fetched under another path: add the link
 const TWO_MESSAGES: &str = "stored as two messages of a mailbox; only the second has the server's checksum";
 const REPEATED: &str =
     "same contents as the last download, so not stored. If this is a mailbox, ask the partner how many were sent";
+const SAME_CONTENTS: &str = "same contents as its last version, so it may be a duplicate";
+const SAME_CONTENTS_HELD: &str = "same contents as its last version, so its delivery is held";
 const PAUSED: &str =
     "just written, and the site cannot show whether its writer had finished: set `marker` or `stable_for`";
 const CONVERTED: &str = "it was fetched with another `as_text` or `before`, so its contents do not show whether it is new: \
@@ -38,13 +40,12 @@ const CONVERTED: &str = "it was fetched with another `as_text` or `before`, so i
 /// How a download compares with the file's row.
 enum Novelty {
     /// `by_contents` means that the file has no usable time.
-    Stored {
-        row: FetchedFile,
-        by_contents: bool,
-    },
+    Stored { row: FetchedFile, by_contents: bool },
     New {
         version: Sha256,
         may_be_duplicate: bool,
+        /// Only the time or the metadata differ from the last version.
+        has_same_contents: bool,
     },
     /// The download has consumed a message with the stored contents. A person decides whether it is due twice.
     RepeatedMessage,
@@ -180,7 +181,9 @@ impl Fetching<'_> {
             if self.is_moved_copy(download).await? {
                 return Ok(Novelty::Undecided(MOVED));
             }
-            return Ok(Novelty::New { version, may_be_duplicate: false });
+            let has_same_contents =
+                self.row(file).is_some_and(|row| row.is_repeated_by(sha256, download.stored.length));
+            return Ok(Novelty::New { version, may_be_duplicate: false, has_same_contents });
         };
         let earlier = if row.version == sha256 { Some(sha256) } else { self.checksum_of(row).await? };
         if earlier == Some(sha256) {
@@ -199,7 +202,7 @@ impl Fetching<'_> {
             return Ok(Novelty::Undecided(UNDECIDED));
         }
         // The cluster would ignore a second file with the row's version.
-        Ok(Novelty::New { version: sha256, may_be_duplicate })
+        Ok(Novelty::New { version: sha256, may_be_duplicate, has_same_contents: false })
     }
 
     fn storing(&self, download: &Downloaded<'_>, version: Sha256) -> Command {
@@ -279,8 +282,12 @@ impl Fetching<'_> {
                 tally.doubt(path, REPEAT_HELD);
                 download.blob
             }
-            Novelty::New { may_be_duplicate, .. } => {
+            Novelty::New { may_be_duplicate, has_same_contents, .. } => {
                 tally.fetched.push(path.clone());
+                if *has_same_contents {
+                    let is_held = self.run.state().holds_repeated_fetches(&self.run.work.event);
+                    tally.doubt(path, if is_held { SAME_CONTENTS_HELD } else { SAME_CONTENTS });
+                }
                 if *may_be_duplicate {
                     tally.doubt(path, "may be a duplicate: the checksum of the earlier file is no longer known");
                 }

@@ -4,7 +4,7 @@ use super::*;
 
 const BLOCK_BYTES: u64 = 64 << 10;
 
-fn cluster_that(when_in_doubt: &str, steps: Vec<Step>) -> State {
+pub(super) fn cluster_that(when_in_doubt: &str, steps: Vec<Step>) -> State {
     let mut state = cluster(steps);
     let name = parameter_names::WHEN_IN_DOUBT.to_owned();
     let change = ParameterChange { name, node: None, value: Some(when_in_doubt.to_owned()), expected_version: None };

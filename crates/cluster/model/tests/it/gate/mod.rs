@@ -7,7 +7,7 @@
 //! | `corrections` | payments that replace several earlier ones, or await their schedule |
 //! | `counters`, `lost_periods` | counters and deliveries after a recovery |
 //! | `fallbacks` | guarded files at the steps after `on-failure` |
-//! | `old_fetches` | the next version of a file that was fetched before the upgrade |
+//! | `old_fetches` | the next version of a file that was left at its site |
 //! | `reconciliation` | the facts that deliveries leave, and their sum for a period |
 //! | `senders` | files whose sender is gone, is not the run's account, or is unknown |
 //! | `shares`, `shared_uploads` | steps and partners that write into a shared folder |

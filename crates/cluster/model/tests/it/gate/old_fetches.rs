@@ -1,4 +1,4 @@
-//! The next version of a file that was fetched before the upgrade.
+//! The next version of a file that was left at its site.
 
 use super::*;
 use crate::automation::fetched;
@@ -25,8 +25,35 @@ fn a_new_version_of_an_old_fetch_is_held_unless_its_contents_are_known_to_differ
         let id = claimed(&mut state, 1, 1)[0];
         assert_eq!(deliver(&mut state, id), is_known);
         if !is_known {
-            assert!(reason(&state, id).contains("fetched before the upgrade"));
+            assert!(reason(&state, id).contains("only a new time"));
             assert_eq!(state.runs.hold(id).unwrap().earlier_transfer(), None);
+            assert!(release(&mut state, id, 1) && deliver(&mut state, id));
+        }
+    }
+}
+
+#[test]
+fn a_new_version_with_the_same_contents_is_held_if_the_last_one_was_left_at_the_site() {
+    // Blobs 2 and 258 have the same checksum.
+    for (when_in_doubt, fate, blob, is_held) in [
+        ("ask", RemoteFate::Present, 258, true),
+        ("ask", RemoteFate::Missing, 258, true),
+        ("ask", RemoteFate::Deleted, 258, false),
+        ("ask", RemoteFate::Present, 3, false),
+        ("deliver", RemoteFate::Present, 258, false),
+    ] {
+        let mut state = super::continuations::cluster_that(when_in_doubt, vec![action(ActionKind::Fetch)]);
+        let run = arrives(&mut state, "start", 1);
+        change(&mut state, run, fetched(1, 2));
+        let RunChange::Fetched { source, name, .. } = fetched(1, 2) else { unreachable!() };
+        change(&mut state, run, RunChange::SeenAtSite { source, files: vec![(name, BlobId(2))], fate });
+
+        apply(&mut state, [route("b", "file.received", vec![send()])]);
+        change(&mut state, run, fetched(2, blob));
+        let id = claimed(&mut state, 1, 1)[0];
+        assert_eq!(deliver(&mut state, id), !is_held, "{when_in_doubt} {fate:?} {blob}");
+        if is_held {
+            assert!(reason(&state, id).contains("only a new time"));
             assert!(release(&mut state, id, 1) && deliver(&mut state, id));
         }
     }
