@@ -28,7 +28,11 @@ fn uses_by(step: &Step, site: &str) -> Option<Vec<SiteUse>> {
         _ if !is_named || folder.contains('{') => None,
         "send" if !has_folder_in_name => Some(vec![SiteUse::Send(folder.to_owned())]),
         "fetch" if settings["deletes"] == true || settings["move_to"].is_string() => {
-            Some(vec![SiteUse::Fetch(folder.to_owned()), SiteUse::Remove(folder.to_owned())])
+            let mut uses = vec![SiteUse::Fetch(folder.to_owned()), SiteUse::Remove(folder.to_owned())];
+            if let Some(target) = settings["move_to"].as_str() {
+                uses.push(SiteUse::MoveTo((!target.contains('{')).then(|| target.trim_matches('/').to_owned())));
+            }
+            Some(uses)
         }
         "fetch" => Some(vec![SiteUse::Fetch(folder.to_owned())]),
         _ => None,

@@ -22,10 +22,16 @@ pub enum SiteUse {
     Fetch(String),
     /// A `fetch` that deletes or moves the files.
     Remove(String),
+    /// The `move_to` of a `fetch`. `None` if the folder has placeholders.
+    MoveTo(Option<String>),
 }
 
 async fn check_use(protocol: &dyn SiteProtocol, usage: &SiteUse) -> Result<Untested> {
-    let (SiteUse::Send(folder) | SiteUse::Fetch(folder) | SiteUse::Remove(folder)) = usage;
+    let (SiteUse::Send(folder) | SiteUse::Fetch(folder) | SiteUse::Remove(folder) | SiteUse::MoveTo(Some(folder))) =
+        usage
+    else {
+        return protocol.check_writing().map(|()| None);
+    };
     if !folder.is_empty() {
         check_path(folder)?;
     }
@@ -33,6 +39,8 @@ async fn check_use(protocol: &dyn SiteProtocol, usage: &SiteUse) -> Result<Untes
         SiteUse::Send(_) => protocol.check_sending(folder).await,
         SiteUse::Fetch(_) => protocol.check_fetching(folder).await,
         SiteUse::Remove(_) => protocol.check_removing().map(|()| Some(REMOVING_UNTESTED)),
+        // The remark of the removal covers what remains unknown.
+        SiteUse::MoveTo(_) => protocol.check_sending(folder).await.map(|_| None),
     }
 }
 
@@ -55,6 +63,10 @@ pub(crate) async fn check_uses(protocol: &dyn SiteProtocol, uses: &[SiteUse]) ->
             SiteUse::Send(folder) => SiteError::Refused(format!("a route sends to /{folder}, but {error}")),
             SiteUse::Fetch(folder) => SiteError::Refused(format!("a route fetches from /{folder}, but {error}")),
             SiteUse::Remove(folder) => SiteError::Refused(format!("a route removes files from /{folder}, but {error}")),
+            SiteUse::MoveTo(Some(folder)) => {
+                SiteError::Refused(format!("a route moves files to /{folder}, but {error}"))
+            }
+            SiteUse::MoveTo(None) => SiteError::Refused(format!("a route moves files, but {error}")),
         })?;
         remarks.extend(untested.map(str::to_owned));
     }

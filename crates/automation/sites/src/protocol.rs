@@ -106,6 +106,10 @@ pub(crate) trait SiteProtocol: Send + Sync {
     fn check_removing(&self) -> Result<()> {
         Ok(())
     }
+    /// Like `check_reading`, for new files in any folder.
+    fn check_writing(&self) -> Result<()> {
+        Ok(())
+    }
     /// Finds out whether the login is the reason why a folder cannot be listed.
     fn explain_failed_listing(&self, error: SiteError) -> BoxFuture<'_, SiteError> {
         Box::pin(async move { error })

@@ -186,9 +186,13 @@ impl SiteProtocol for AzureClient {
 
     fn check_sending<'a>(&'a self, _folder: &'a str) -> BoxFuture<'a, Result<Untested>> {
         Box::pin(async move {
-            self.require_one_of(&['w', 'c'], "the SAS allows neither writing nor creating")?;
+            self.check_writing()?;
             Ok(Some(WRITING_UNTESTED))
         })
+    }
+
+    fn check_writing(&self) -> Result<()> {
+        self.require_one_of(&['w', 'c'], "the SAS allows neither writing nor creating")
     }
 
     fn check_reading(&self) -> Result<()> {

@@ -41,6 +41,12 @@ async fn azurite_conforms_with_a_key_and_with_a_signature() -> Result<()> {
     let cleaner = connect(site(port, "sas", &Azurite::signature("dl")?)).await?;
     cleaner.check_use(&removal).await?;
     fails(cleaner.check_reading().await, "does not allow reading");
+    let mover = connect(site(port, "sas", &Azurite::signature("rcdl")?)).await?;
+    for folder in [Some("done".to_owned()), None] {
+        let moving = flotilla_sites::SiteUse::MoveTo(folder);
+        fails(cleaner.check_use(&moving).await, "neither writing nor creating");
+        mover.check_use(&moving).await?;
+    }
 
     // Without the right to read, only the condition protects a taken name.
     let blind = || Azurite::signature("wc").map(|signature| site(port, "by key", &signature));

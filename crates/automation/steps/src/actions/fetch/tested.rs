@@ -31,6 +31,9 @@ impl StepRun<'_> {
         if step.deletes || step.move_to.is_some() {
             detail += &self.check_use(&step.site, &session, SiteUse::Remove(fetching.folder.clone())).await?;
         }
+        if fetching.move_to.is_some() {
+            detail += &self.check_use(&step.site, &session, SiteUse::MoveTo(fetching.move_to.clone())).await?;
+        }
         // The first listing has already judged a failure, such as a missing folder.
         if session.is_ftp_tree() && listing.files.is_empty() {
             let usage = SiteUse::Fetch(fetching.folder.clone());
