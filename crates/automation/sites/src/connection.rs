@@ -34,9 +34,12 @@ impl Drop for Connection {
 
 impl Connection {
     pub(crate) async fn open(site: &Arc<SiteContext>, address: &Arc<SiteAddress>) -> Result<Self> {
-        let opened_at = Instant::now();
-        let link = site.open(address).await?;
-        Ok(Self { site: site.clone(), address: address.clone(), link, opened_at, login_time: opened_at.elapsed() })
+        let login = Box::pin(async {
+            let opened_at = Instant::now();
+            let link = site.open(address).await?;
+            Ok(Self { site: site.clone(), address: address.clone(), link, opened_at, login_time: opened_at.elapsed() })
+        });
+        if site.has_password_login(address) { site.login_turns.log_in(site.timeout, login).await } else { login.await }
     }
 
     pub(crate) fn is_reusable_after(&self, idle_time: Duration) -> bool {

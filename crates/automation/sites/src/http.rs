@@ -17,7 +17,6 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::{Body, Client, ClientBuilder, RequestBuilder, Response, StatusCode};
 use roxmltree::Node;
 
-use crate::api::UploadTurns;
 use crate::edge_http::EdgeRoute;
 use crate::edges::{self, destination_of_url};
 use crate::error::{Result, SiteError};
@@ -25,6 +24,7 @@ use crate::fencing::check_permit;
 use crate::offered_checksum::OfferedChecksum;
 use crate::protocol::Incoming;
 use crate::retry_delay::AskedPause;
+use crate::secret_turns::SecretTurns;
 use crate::throttle::{Pieces, signalling, within};
 use crate::{RemoteFile, SiteConfig, pinning, xml};
 
@@ -43,7 +43,7 @@ struct SiteHttpClients {
 pub(crate) struct Http {
     clients: Mutex<SiteHttpClients>,
     pub pause: AskedPause,
-    pub upload_turns: UploadTurns,
+    pub upload_turns: SecretTurns,
     /// The server has accepted an upload since the last refusal of a file.
     has_accepted: AtomicBool,
     timeout: Duration,
@@ -55,7 +55,7 @@ impl Http {
         Ok(Self {
             clients: Mutex::new(Self::build(config, timeout, connections)?),
             pause: AskedPause::default(),
-            upload_turns: UploadTurns::default(),
+            upload_turns: SecretTurns::default(),
             has_accepted: AtomicBool::default(),
             timeout,
             connections,

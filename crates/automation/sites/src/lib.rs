@@ -52,6 +52,7 @@
 //! | `proxy` | proxy tunnels and proxy logins |
 //! | `edges` | connections through Edges, and the servers that an Edge must allow |
 //! | `edge_http` | an HTTP client's connections through Edges |
+//! | `secret_turns` | one login or upload at a time, so that a rejected secret is sent once |
 //! | `login_failures` | logins that fail without an answer of the protocol |
 
 mod access;
@@ -91,6 +92,7 @@ mod proxy;
 mod replacement;
 mod retry_delay;
 mod s3;
+mod secret_turns;
 mod session;
 mod sftp;
 mod site;

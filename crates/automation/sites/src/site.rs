@@ -19,6 +19,7 @@ use crate::kinds::SiteTransport;
 use crate::pool::{ConnectionPool, Slot};
 use crate::protocol::SiteLink;
 use crate::s3::UnfinishedUploads;
+use crate::secret_turns::SecretTurns;
 use crate::throttle::Pacer;
 
 /// The connections of each node to a site without `max_connections`.
@@ -79,6 +80,7 @@ pub(crate) struct SiteContext {
     pub tokens: Option<flotilla_http_client::oauth::TokenSource>,
     pub uploads: UnfinishedUploads,
     pub ftps: FtpsQuirks,
+    pub login_turns: SecretTurns,
     /// A request to compute a checksum has cost a connection.
     pub breaks_at_checksums: AtomicBool,
     /// The server has been given the password. Some admit a user without asking for it.
@@ -104,6 +106,7 @@ impl Site {
             tokens: crate::oauth::tokens_of(&config, timeout),
             uploads: UnfinishedUploads::default(),
             ftps: FtpsQuirks::default(),
+            login_turns: SecretTurns::default(),
             breaks_at_checksums: AtomicBool::default(),
             has_given_password: AtomicBool::default(),
             config,
@@ -115,13 +118,10 @@ impl Site {
         self.context.timeout
     }
 
-    /// Whether the site gets a password once for each connection, and connections are kept for later steps.
-    pub fn pools_password_logins(&self) -> bool {
-        let config = &self.context.config;
-        let mut addresses = config.urls.iter().filter_map(|url| SiteAddress::parse(url).ok());
-        !config.secret.is_empty()
-            && config.settings.idle_timeout.as_ref().is_none_or(|time| !time.duration().is_zero())
-            && addresses.any(|address| matches!(address.kind.transport, SiteTransport::Tcp { .. }))
+    /// Whether the site gets a password once for each connection, and not in every request.
+    pub fn has_password_logins(&self) -> bool {
+        let mut addresses = self.context.config.urls.iter().filter_map(|url| SiteAddress::parse(url).ok());
+        addresses.any(|address| self.context.has_password_login(&address))
     }
 
     /// The connections that each of these nodes may use to move contents. A quarter of the limit is left to downloads.
@@ -250,6 +250,10 @@ impl Site {
 }
 
 impl SiteContext {
+    pub(crate) fn has_password_login(&self, address: &SiteAddress) -> bool {
+        !self.config.secret.is_empty() && matches!(address.kind.transport, SiteTransport::Tcp { .. })
+    }
+
     pub(crate) async fn open(self: &Arc<Self>, address: &SiteAddress) -> Result<SiteLink> {
         crate::proxy::check_login(self, address).await?;
         (address.kind.open)(self, address).await

@@ -4,10 +4,8 @@
 //! | file | subject |
 //! |---|---|
 //! | `access` | checks of the path and the login |
-//! | `upload_turns` | one upload at a time until the secret is accepted |
 
 mod access;
-mod upload_turns;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -27,8 +25,6 @@ use crate::protocol::{FolderEntries, Incoming, ObjectSite, SiteProtocol, StagedP
 use crate::site::SiteContext;
 use crate::throttle::{authentic_contents, reporting, signalling, within};
 use crate::{CommitOutcome, Delivery, RemoteFile, Source};
-
-pub(crate) use upload_turns::UploadTurns;
 
 /// The headers that no setting may name.
 pub(crate) const OWN_HEADERS: [&str; 6] =
@@ -222,7 +218,7 @@ impl ObjectSite for ApiClient {
             let answer = if self.site.config.secret.is_empty() {
                 answer.await
             } else {
-                self.site.http.upload_turns.run(self.site.timeout, answer).await
+                self.site.http.upload_turns.upload(self.site.timeout, answer).await
             };
             match answer {
                 Err(SiteError::Interrupted(why)) if !self.site.config.settings.idempotent => {

@@ -128,6 +128,18 @@ async fn files_in_flight_send_a_rejected_password_only_once() -> Result<()> {
 }
 
 #[tokio::test]
+async fn several_steps_send_a_password_that_has_just_expired_only_once() -> Result<()> {
+    let server = Pyftpdlib::start("", &[]).await?;
+    let site = Site::new(explicit(server.port, &server.authority))?;
+    let _busy = site.connect().await?;
+    server.arm(FtpFault::ChangedPassword)?;
+    let logins = join_all((0..3).map(|_| site.connect())).await;
+    assert!(logins.iter().all(|login| matches!(login, Err(SiteError::LoginRejected(_)))));
+    assert_eq!(server.count("PASS")?, 2);
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_file_is_kept_if_its_replacement_cannot_be_renamed() -> Result<()> {
     let (server, session) = start("RNTO", &[]).await?;
     fs::write(server.root.join("a"), "old")?;
