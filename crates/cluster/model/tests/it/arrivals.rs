@@ -77,13 +77,7 @@ fn daily() -> ExpectationKey {
 
 #[test]
 fn the_rows_of_arrivals_stay_readable() {
-    let file = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden/snapshot-v26-arrivals.bin");
-    if std::env::var_os("UPDATE_GOLDEN").is_some() && !file.exists() {
-        std::fs::write(&file, crate::snapshots::encoded(&filled())).unwrap();
-    }
-    let bytes = std::fs::read(file).unwrap();
-    let sample = State::decode_snapshot(&mut bytes.as_slice()).unwrap();
-    assert_eq!(State::check_snapshot(&mut bytes.as_slice()).unwrap(), sample.digest());
+    let sample = crate::snapshots::golden_state("snapshot-v26-arrivals.bin", &filled());
     for state in [sample, filled()] {
         state.check_invariants().unwrap();
         let row = |id| state.transfer(TransferId(id)).unwrap();

@@ -16,6 +16,18 @@ pub(crate) fn encoded(state: &State) -> Vec<u8> {
     bytes
 }
 
+/// The state in a golden snapshot. If that is missing, `UPDATE_GOLDEN=1` writes `current` to it.
+pub(crate) fn golden_state(file: &str, current: &State) -> State {
+    let file = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden").join(file);
+    if std::env::var_os("UPDATE_GOLDEN").is_some() && !file.exists() {
+        std::fs::write(&file, encoded(current)).unwrap();
+    }
+    let bytes = std::fs::read(file).unwrap();
+    let sample = State::decode_snapshot(&mut bytes.as_slice()).unwrap();
+    assert_eq!(State::check_snapshot(&mut bytes.as_slice()).unwrap(), sample.digest());
+    sample
+}
+
 pub(crate) fn version_of(snapshot: &[u8]) -> u32 {
     u32::from_le_bytes(snapshot[8..12].try_into().unwrap())
 }

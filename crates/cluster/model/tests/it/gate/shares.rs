@@ -311,3 +311,14 @@ fn a_file_is_accepted_only_when_its_schedule_has_shared_it() {
     assert!(finishes(&mut state, id, &[place(&["out/x"], true)]));
     assert_eq!(answered(&mut state), [outcomes::FileOutcome::Accepted]);
 }
+
+#[test]
+fn the_fact_of_a_readable_upload_keeps_its_encoding() {
+    let mut state = sharing(vec![action(ActionKind::Guard)]);
+    let id = arrives(&mut state, "out/x", 1);
+    change(&mut state, id, RunChange::Guard(Box::new(with_id("1"))));
+    ended(&mut state, id, WorkEnd::Done);
+    let sample = crate::snapshots::golden_state("snapshot-v41-readable.bin", &state);
+    let row = format!("{:?}", sample.transfer(TransferId(1)).unwrap());
+    assert!(row.contains("kind: Readable"), "{row}");
+}

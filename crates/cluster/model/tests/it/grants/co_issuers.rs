@@ -142,3 +142,13 @@ fn a_request_becomes_stale_with_the_leaver_behind_its_credential() {
     apply(&mut state, [disabling("ada"), approval(lock_out)]);
     assert_eq!(state.apply(&approval(addition)), Err(ApprovalRefusal::Stale { request: addition }.into()));
 }
+
+#[test]
+fn the_record_of_ended_links_and_join_tokens_stays_readable() {
+    let mut state = team_with_links();
+    issue_as_bob(&mut state, "password");
+    apply(&mut state, [disabling("ada")]);
+    let sample = crate::snapshots::golden_state("snapshot-v41-ended-issues.bin", &state);
+    let remedies = grants::remedies_after(&sample, "ada").join("\n");
+    assert!(remedies.contains("who may have made them: link ") && remedies.contains("all join tokens"), "{remedies}");
+}
