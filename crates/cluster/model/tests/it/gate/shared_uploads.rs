@@ -7,9 +7,9 @@ fn guarded_share() -> State {
     sharing(vec![action(ActionKind::Guard)])
 }
 
-/// Uploads `out/x`, and runs its guard.
-fn judged_upload(state: &mut State, blob: u128) -> EventId {
-    let id = arrives(state, "out/x", blob);
+/// Uploads a file, and runs its guard.
+fn judged_upload(state: &mut State, file: &str, blob: u128) -> EventId {
+    let id = arrives(state, file, blob);
     change(state, id, RunChange::Guard(Box::new(with_id(&blob.to_string()))));
     ended(state, id, if state.runs.hold(id).is_some() { WorkEnd::Returned } else { WorkEnd::Done });
     id
@@ -19,7 +19,7 @@ fn judged_upload(state: &mut State, blob: u128) -> EventId {
 fn after_a_recovery_an_upload_stays_unreadable_until_its_own_release() {
     let mut state = guarded_share();
     apply(&mut state, [crate::restored::from_copies(1)]);
-    let id = judged_upload(&mut state, 1);
+    let id = judged_upload(&mut state, "out/x", 1);
     assert!(is_withheld(&state, "payments/x") && reason(&state, id).starts_with("after a recovery"));
 
     assert_eq!([0, 1].map(|copies| release(&mut state, id, copies)), [false, true]);
@@ -31,7 +31,7 @@ fn an_upload_that_is_overwritten_before_anybody_could_read_it_says_so() {
     for was_readable in [false, true] {
         let mut state = guarded_share();
         if was_readable {
-            judged_upload(&mut state, 1);
+            judged_upload(&mut state, "out/x", 1);
         } else {
             apply(&mut state, [stored("a", "out/x", 1, 1)]);
         }
@@ -40,28 +40,53 @@ fn an_upload_that_is_overwritten_before_anybody_could_read_it_says_so() {
     }
 }
 
-#[test]
-fn a_sender_gives_a_shared_payment_no_name_under_which_it_is_collected_again() {
-    let mut state = guarded_share();
-    judged_upload(&mut state, 1);
-    let is_refused = |state: &State, command: Command| {
-        matches!(state.clone().apply(&command), Err(Rejection::Files(SharedAgain { .. })))
-    };
-    let rename = |to: &str| crate::folders::relocate("a", "out/x", to);
+/// Whether the sender's copy, and its rename, are refused. Any other rejection fails the test.
+fn refusals(state: &State, from: &str, to: &str) -> [bool; 2] {
     let copy = CopyEntry {
         account: name("a"),
-        from: path("out/x"),
-        to: path("out/y"),
+        from: path(from),
+        to: path(to),
         replaces: Replaces::Nothing,
         is_shallow: false,
         now_ms: CREATED_MS,
         source_sha256: None,
     };
-    assert!(is_refused(&state, Command::Files(CopyEntry(copy))));
-    assert!(!is_refused(&state, rename("out/y")));
+    let commands = [Command::Files(CopyEntry(copy)), crate::folders::relocate("a", from, to)];
+    commands.map(|command| match state.clone().apply(&command) {
+        Ok(_) => false,
+        Err(Rejection::Files(SharedAgain { .. })) => true,
+        Err(other) => panic!("{from} to {to}: {other}"),
+    })
+}
 
-    let rows = vec![crate::activity::downloaded("b", "payments/x", 1, CREATED_MS)];
-    apply(&mut state, [RecordActivity { rows, now_ms: CREATED_MS }.into()]);
-    assert!(is_refused(&state, rename("out/y")));
-    assert!(!is_refused(&state, rename("sent/x")));
+#[test]
+fn a_sender_gives_a_shared_payment_no_name_under_which_it_is_collected_again() {
+    for entry in ["out/week/day/x", "out/week/day", "out/week"] {
+        let mut state = guarded_share();
+        judged_upload(&mut state, "out/week/day/x", 1);
+        assert_eq!(refusals(&state, entry, "out/y"), [true, false], "{entry}");
+
+        let rows = vec![crate::activity::downloaded("b", "payments/week/day/x", 1, CREATED_MS)];
+        apply(&mut state, [RecordActivity { rows, now_ms: CREATED_MS }.into()]);
+        assert_eq!(refusals(&state, entry, "out/y"), [true, true], "{entry}");
+        assert_eq!(refusals(&state, entry, "sent/x"), [false, false], "{entry}");
+    }
+}
+
+#[test]
+fn a_guarded_sender_gives_no_second_name_to_a_folder_that_is_too_large_to_examine() {
+    let make = |number: u32| -> Command {
+        MakeFolder { account: name("a"), path: path(&format!("out/week/{number}")), now_ms: CREATED_MS }.into()
+    };
+    for is_guarded in [false, true] {
+        let mut state = if is_guarded { guarded_share() } else { sharing(Vec::new()) };
+        apply(&mut state, [stored("a", "out/week/x", 1, 1)]);
+        for number in 2..=1000 {
+            state.apply(&make(number)).unwrap();
+        }
+        assert_eq!(refusals(&state, "out/week", "out/y"), [is_guarded, false]);
+
+        apply(&mut state, [make(1001)]);
+        assert_eq!(refusals(&state, "out/week", "out/y"), [is_guarded; 2]);
+    }
 }
