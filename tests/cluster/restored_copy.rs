@@ -207,6 +207,7 @@ async fn a_stopped_copy_contacts_no_other_system_until_it_is_started() -> Result
     loops_have_looked(&copy, joined).await?;
     assert_eq!(contacted().filter(|(_, is_contacted)| *is_contacted).collect::<Vec<_>>(), []);
     assert_eq!(copy.status_of(0).await?.queue.ready, 5);
+    assert_eq!(former_node.count(), 0);
 
     copy.run("tm start --all").await?;
     wait_until("every system is contacted", DEADLINE, async || {
@@ -215,7 +216,7 @@ async fn a_stopped_copy_contacts_no_other_system_until_it_is_started() -> Result
         Ok(Some(()))
     })
     .await?;
-    assert_eq!((copy.status_of(0).await?.isolated_since, former_node.count()), (None, 0));
+    assert_eq!((copy.status_of(0).await?.isolated_since, former_node.count()), (None, 1));
     Ok(())
 }
 

@@ -53,15 +53,21 @@ impl Heartbeats {
     /// The estimated current time of each peer that has reported its clock. Values are capped, so arithmetic on them is safe.
     pub fn clocks_ms(&self) -> Vec<u64> {
         let now_ms = self.inside.clock.monotonic_ms();
-        let clock_ms = |(beat, came_ms): &(Heartbeat, u64)| {
-            let told_ms = beat.unix_ms?;
-            Some(told_ms.saturating_add(now_ms.saturating_sub(*came_ms)).min(i64::MAX as u64))
-        };
-        self.inside.latest.lock().values().filter_map(clock_ms).collect()
+        self.inside.latest.lock().values().filter_map(|(beat, came_ms)| clock_at(beat, *came_ms, now_ms)).collect()
+    }
+
+    /// Like [`Self::clocks_ms`], for one peer.
+    pub fn clock_ms(&self, peer: NodeId) -> Option<u64> {
+        let now_ms = self.inside.clock.monotonic_ms();
+        self.inside.latest.lock().get(&peer).and_then(|(beat, came_ms)| clock_at(beat, *came_ms, now_ms))
     }
 
     /// Signals new heartbeats.
     pub fn changes(&self) -> Changes {
         changes(self.inside.changed.subscribe())
     }
+}
+
+fn clock_at(beat: &Heartbeat, came_ms: u64, now_ms: u64) -> Option<u64> {
+    Some(beat.unix_ms?.saturating_add(now_ms.saturating_sub(came_ms)).min(i64::MAX as u64))
 }

@@ -7,7 +7,7 @@ use std::time::Instant;
 use flotilla_actor_ports::Links;
 use flotilla_actors::certificates::{CertificatesStatus, alias_in_force};
 use flotilla_actors::config_sync::ConfigSyncStatus;
-use flotilla_actors::failover::FailoverStatus;
+use flotilla_actors::failover::{FailoverStatus, Heartbeats};
 use flotilla_actors::gmp::PoolStatus;
 use flotilla_actors::supervision::{ActorState, Observer, Supervisor};
 use flotilla_actors::ticker::TickerStatus;
@@ -47,6 +47,7 @@ pub(crate) struct Facts {
     pub(crate) loops: Loops,
     pub(crate) pool: Observer<PoolStatus>,
     pub(crate) failover: Observer<FailoverStatus>,
+    pub(crate) heartbeats: Heartbeats,
     pub(crate) store: BlobStore,
     /// The records of transfers and activity, in the state and in the history.
     pub(crate) records: flotilla_history::History,

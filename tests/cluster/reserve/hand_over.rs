@@ -8,7 +8,8 @@ use reqwest::StatusCode;
 
 use super::promotion::is_refused;
 use super::{RESERVE, add_reserve, reserve_status, reserve_where, with_reserve};
-use crate::common::{DEADLINE, Scene};
+use crate::clocks::clock_off_by;
+use crate::common::{DEADLINE, Scene, flotilla};
 
 fn recorded_hand_over(scene: &Scene) -> Result<Option<u64>> {
     let progress = ReserveProgress::read(&DataDir::new(&scene.cluster.nodes[RESERVE].dir))?;
@@ -70,14 +71,17 @@ async fn a_closed_site_stays_closed_until_the_reserve_confirms_a_cancellation() 
     assert!(phase == Some(SiteHandOverPhase::Cancelling) && recorded_hand_over(&scene)?.is_some());
     until_refused(&scene, 0).await?;
 
-    scene.cluster.start_node(RESERVE)?;
+    scene.cluster.nodes[RESERVE].start(&clock_off_by("+5h")?)?;
     scene.cluster.wait_ready(0).await?;
     assert_eq!(recorded_hand_over(&scene)?, None);
     scene.upload(0, "alice", "second", vec![2; 100]).await?;
 
     // A reserve that is gone for good has to be removed.
     reserve_where(&scene, 0, "the reserve is back", |reserve| reserve.is_in_contact).await?;
-    scene.run("reserve hand-over --wait 60s").await?;
+    let config = scene.cluster.nodes[0].config_file().display().to_string();
+    let closed = flotilla(&["reserve", "hand-over", "--wait", "60s", "--config", &config])?;
+    let is_warned = String::from_utf8_lossy(&closed.stderr).contains("ahead of the cluster's time");
+    assert!(closed.status.success() && is_warned, "{closed:?}");
     scene.cluster.nodes[RESERVE].kill()?;
     assert!(scene.refusal("servers remove 3").await?.contains("this cluster is closed"));
     scene.refusal("reserve hand-over --cancel --wait 0").await?;

@@ -55,7 +55,10 @@ async fn a_rehearsal_reports_the_losses_and_leaves_production_alone() -> Result<
     assert!(scene.get(copy, "alice", "safe").await? == (StatusCode::OK, contents(3_000_000)));
     assert_eq!(column(&run_on(&scene, copy, "files list --unavailable").await?["items"], "path"), ["slow"]);
     run_on(&scene, copy, "files delete --account alice --all --yes").await?;
-    // Even a copy whose isolation is ended by mistake holds its steps and has no notice to send.
+    is_refused(&scene, copy, "tm start --all --yes", "still works at").await?;
+
+    // Even a copy that cannot find its original, and whose isolation is ended by mistake, holds its steps and has no notice to send.
+    std::fs::remove_file(scene.cluster.nodes[copy].dir.join("original.json"))?;
     run_on(&scene, copy, "tm start --all").await?;
     loops_have_looked(&scene, copy).await?;
     assert!(run_on(&scene, copy, "reserve old-site").await?["promoted_at"].is_null());

@@ -1,6 +1,6 @@
 //! Reserves, and the planned switch to one: `cluster/reserve`.
 
-use flotilla_model::NodeId;
+use flotilla_model::{NodeId, rounded_duration};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -38,9 +38,25 @@ pub struct ReserveView {
     /// Why the reserve cannot fetch contents, such as a full disk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub obstacle: Option<String>,
+    /// How far the clock of the reserve's host is ahead of the cluster's time: negative if it is behind. Absent if the difference is
+    /// unknown, or a minute or less.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clock_ahead_ms: Option<i64>,
 }
 
 impl ReserveView {
+    /// A promotion moves the cluster's time to the reserve's clock, which has no effect until then.
+    pub fn clock_warning(&self) -> Option<String> {
+        let ahead_ms = self.clock_ahead_ms?;
+        let size = rounded_duration(ahead_ms.unsigned_abs());
+        let side = if ahead_ms > 0 { "ahead of" } else { "behind" };
+        Some(format!(
+            "WARNING: the clock of the reserve, node {}, is {size} {side} the cluster's time: if it is wrong, correct it before a \
+             promotion, because files then expire by that clock",
+            self.node
+        ))
+    }
+
     /// Why the reserve needs attention, as a clause about it.
     pub fn problem(&self) -> Option<String> {
         match &self.obstacle {

@@ -66,6 +66,11 @@ pub trait NodeFacts: Send + Sync + 'static {
         std::sync::Arc::default()
     }
 
+    /// The time on a member's own clock, according to its last heartbeat.
+    fn host_clock_ms(&self, _node: NodeId) -> Option<u64> {
+        None
+    }
+
     /// On a reserve, its id and its latest report, which the main site may not have received.
     fn own_reserve_report(&self) -> Option<(NodeId, ReserveReport)> {
         None

@@ -32,6 +32,7 @@ const GMP_THREADS: u32 = 2;
 pub(crate) struct Actors {
     pub(crate) gmp: Gmp,
     pub(crate) failover: ActorHandle<FailoverStatus>,
+    pub(crate) heartbeats: Heartbeats,
     pub(crate) membership: ActorHandle<MembershipStatus>,
     pub(crate) ticker: ActorHandle<TickerStatus>,
     pub(crate) certificates: ActorHandle<CertificatesStatus>,
@@ -107,6 +108,7 @@ pub(super) fn start_actors(
     Ok(Actors {
         mesh_listener: mesh_listener::start(supervisor, Arc::new(Listening(core.mesh.clone())))?,
         failover: failover::start(supervisor, failover, FailoverConfig { node, session })?,
+        heartbeats: beats(),
         membership: membership::start(supervisor, membership, MembershipConfig { node, session, announcement })?,
         gmp: Gmp::start(supervisor, pool, PoolConfig { node, session, steal_after_ms: STEAL_AFTER_MS }, GMP_THREADS)?,
         ticker: ticker::start(supervisor, ticker)?,

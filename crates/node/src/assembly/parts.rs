@@ -129,6 +129,7 @@ impl Parts {
             loops: loops.clone(),
             pool: actors.gmp.status().clone(),
             failover: actors.failover.status().clone(),
+            heartbeats: actors.heartbeats.clone(),
             store,
             records: records_of(&ground, &files)?,
             reserve: Arc::new(reserve_of(&ground, &core, &files, &replication, passes.clone())),
@@ -236,6 +237,7 @@ impl Parts {
         let Self { ground, core, logins, facts, .. } = self;
         let operations = Arc::new(Operations {
             node: facts.node,
+            dir: ground.dir.clone(),
             consensus: core.consensus.clone(),
             pool: facts.pool.clone(),
             sync: facts.config_sync.clone(),

@@ -37,14 +37,17 @@ use flotilla_telemetry::RecentLines;
 
 pub(crate) use self::doctor::ContentCheck;
 pub(crate) use self::pki::Keys;
+use crate::data_dir::DataDir;
 use crate::facts::Facts;
 use crate::history::History;
 use crate::removal::Removal;
+use crate::setup::restore::OriginalCluster;
 use flotilla_steps::HttpClients;
 
 /// The components that operations use.
 pub(crate) struct Operations {
     pub(crate) node: NodeId,
+    pub(crate) dir: DataDir,
     pub(crate) consensus: Consensus,
     pub(crate) pool: Observer<PoolStatus>,
     pub(crate) sync: Observer<ConfigSyncStatus>,
@@ -88,6 +91,7 @@ impl Operations {
                 Ok(self.list_connections(accounts.as_ref(), from, limit))
             }
             NodeRequest::EndConnection { id } => Ok(self.end_connection(id)),
+            NodeRequest::CheckOriginal => self.check_original().await,
             NodeRequest::Digests => Ok(self.digests()),
             NodeRequest::Examine => Ok(NodeAnswer::Examined { examination: Box::new(self.examine().await) }),
             NodeRequest::Rebuild { from } => self.rebuild(from).await,
@@ -106,6 +110,13 @@ impl Operations {
                 Ok(NodeAnswer::SiteProbed(habits.map_err(FailureText::of)))
             }
         }
+    }
+
+    async fn check_original(&self) -> Result<NodeAnswer, NodeProblem> {
+        let state = self.consensus.view().state.clone();
+        let secrets = self.secrets.current();
+        let checked = OriginalCluster::check_for_copy(&self.dir, &secrets, &state).await;
+        checked.map(|()| NodeAnswer::Done).map_err(|error| NodeProblem::wrong_state(error.to_string()))
     }
 
     /// Logs in to every server of an integration.

@@ -75,4 +75,17 @@ mod tests {
         dir.write_json(&dir.reserve_progress(), &sample).unwrap();
         assert!(ReserveProgress::read(&dir).is_err());
     }
+
+    #[test]
+    fn the_file_keeps_the_time_of_the_host() {
+        let sample = json!({
+            "format_version": 1, "contact_ms": 9, "host_ms": 10, "applied_index": 8, "complete_ms": 7, "missing_files": 0,
+            "missing_bytes": 0, "obstacle": null, "hand_over": null,
+        });
+        let folder = tempfile::tempdir().unwrap();
+        let dir = DataDir::new(folder.path());
+        dir.write_json(&dir.reserve_progress(), &sample).unwrap();
+        ReserveProgress::read(&dir).unwrap().unwrap().write(&dir).unwrap();
+        assert_eq!(dir.read_json::<Value>(&dir.reserve_progress()).unwrap(), Some(sample));
+    }
 }

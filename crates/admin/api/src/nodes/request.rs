@@ -46,6 +46,8 @@ pub enum NodeRequest {
     Connections { accounts: Option<BTreeSet<AccountName>>, from: LoginSessionId, limit: usize },
     /// Asks the node to close a connection, or all connections of a browser session.
     EndConnection { id: LoginSessionId },
+    /// Asks the first node of an isolated copy to verify that the original cluster no longer works.
+    CheckOriginal,
 }
 
 /// A node's response.

@@ -5,7 +5,8 @@ use flotilla_api::{
     ReserveStatus, ReserveView, RunningEvent, SiteHandOver, SiteHandOverPhase, SiteHandOverRequest, from_ms,
 };
 use flotilla_model::{
-    ChangeReserve, Command, EventState, HandOver, HandOverPhase, Member, NodeId, ReserveChange, ReserveReport, State,
+    CLOCK_TOLERANCE_MS, ChangeReserve, Command, EventState, HandOver, HandOverPhase, Member, NodeId, ReserveChange,
+    ReserveReport, State,
 };
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::family::Family;
@@ -93,8 +94,13 @@ pub(crate) fn status(admin: &Admin, state: &State) -> ReserveStatus {
         Some((node, report)) if *node == member.id => view(member, report, None, now_ms),
         _ => of_last_report(member, state, is_current, now_ms),
     };
+    let with_clock = |view: ReserveView| {
+        let host_ms = admin.parts().facts.host_clock_ms(view.node);
+        let wrong_ms = host_ms.filter(|host_ms| host_ms.abs_diff(now_ms) > CLOCK_TOLERANCE_MS);
+        ReserveView { clock_ahead_ms: wrong_ms.map(|host_ms| host_ms as i64 - now_ms as i64), ..view }
+    };
     ReserveStatus {
-        reserves: state.members.reserves().map(describe).collect(),
+        reserves: state.members.reserves().map(describe).map(with_clock).collect(),
         hand_over: state.members.hand_over().map(|row| describe_hand_over(row, state)),
     }
 }
@@ -123,6 +129,7 @@ fn view(member: &Member, report: &ReserveReport, current: Option<&State>, now_ms
         missing_files: report.missing_files,
         missing_bytes: report.missing_bytes,
         obstacle: report.obstacle.clone(),
+        clock_ahead_ms: None,
     }
 }
 
@@ -195,6 +202,7 @@ mod tests {
             missing_files: 0,
             missing_bytes: 0,
             obstacle: (letter == 'f').then(|| "the disk is full".to_owned()),
+            clock_ahead_ms: None,
         };
         ReserveStatus { reserves: letters.chars().zip(1..).map(reserve).collect(), hand_over: None }
     }

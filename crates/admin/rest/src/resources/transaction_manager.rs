@@ -21,7 +21,7 @@ pub(super) fn add(routes: &mut Routes) {
     routes
         .post("/transactionManager/operations/start", start)
         .named("startTransactionManager", "Starts event processing on one node or all nodes")
-        .explained("This also ends the isolation of a copy that was restored with `--stopped`.")
+        .explained("This also ends the isolation of a copy that was restored with `--stopped`, and is refused while its original works.")
         .refuses(&[Code::NotFound, Code::WrongState]);
     routes
         .post("/transactionManager/operations/stop", stop)
@@ -92,6 +92,12 @@ pub(super) fn check_recovered(state: &State) -> Result<(), ApiError> {
     Ok(())
 }
 
+/// Only the restored node, which has the lowest id, knows the members of the original cluster.
+async fn check_original_stopped(admin: &Admin) -> Result<(), ApiError> {
+    let Some(first) = admin.view().state.members.values().map(|member| member.id).min() else { return Ok(()) };
+    admin.ask(first, NodeRequest::CheckOriginal).await.map(drop)
+}
+
 pub async fn start(
     admin: web::Data<Admin>,
     Operate(caller): Operate,
@@ -105,6 +111,9 @@ pub async fn start(
     }
 
     check_recovered(&admin.fresh_view().await?.state)?;
+    if is_isolated {
+        check_original_stopped(&admin).await?;
+    }
     let started = set(&admin, &caller, operation, false).await?;
     match recovery::end_of_isolation(&admin.fresh_view().await?.state, &caller.name, now_ms()) {
         Some(command) => Ok(done(&admin.change(&caller, command).await?)),

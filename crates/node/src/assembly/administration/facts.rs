@@ -33,6 +33,10 @@ impl NodeFacts for Facts {
         self.reserve.report().map(|report| (self.node, report))
     }
 
+    fn host_clock_ms(&self, node: NodeId) -> Option<u64> {
+        if node == self.node { Some(machine_ms()) } else { self.heartbeats.clock_ms(node) }
+    }
+
     fn peers(&self) -> Vec<PeerFacts> {
         let status = self.consensus.status();
         let known = self.failover.get();

@@ -11,7 +11,7 @@ impl Recovery {
         if self.options.new_node.is_stopped {
             return Ok(());
         }
-        match OriginalCluster::of(state).find_working(&self.survivor.dir, &self.secrets).await {
+        match OriginalCluster::of(state).find_working(&self.survivor.dir, &self.secrets, &[]).await {
             None => Ok(()),
             Some(WorkingOriginal::Recognised { address }) => Err(RecoverError::StillWorking { address }),
             Some(WorkingOriginal::Unrecognised { address }) => Err(RecoverError::UnknownNode { address }),

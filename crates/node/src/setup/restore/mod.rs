@@ -193,11 +193,6 @@ fn fill(
     let log_index = restorable.end.log_index;
     let state = restorable.state.state;
     absent.retain(|blob| state.contents.get(blob).is_some());
-    if !options.is_stopped {
-        let mut original = OriginalCluster::of(&state);
-        original.runs_pending_steps = options.safeguards.waivers.runs_pending_steps;
-        original.leave_note(dir)?;
-    }
     let inheritance = Inheritance { way: Way::Restore, state, log_index, secrets, audit_row: None, absent };
     let mut made = settle(options, dir, store, inheritance)?;
     add_unrecorded_losses(&mut made.recovery, archive.files_without_contents.count as usize);
@@ -227,6 +222,10 @@ pub(super) fn settle(
         node: None,
         added_ms: now_ms(),
     };
+    // `recover` has already asked the original, unless it makes an isolated copy.
+    if inheritance.way == Way::Restore || options.is_stopped {
+        OriginalCluster::of_restore(&inheritance.state, options).leave_note(dir)?;
+    }
     let SettledState { node, mut follow_up, report, note } = inheritance.settle_state(options, trusted)?;
     let Inheritance { state, log_index, secrets, .. } = inheritance;
     let alias = alias_in_force(&state, node, TlsPort::Cluster);

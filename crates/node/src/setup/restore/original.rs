@@ -1,7 +1,7 @@
 //! Asks the members of the original cluster whether it still works, because a second cluster would deliver its files again.
 //!
-//! A restored node asks at its first start, so that a restore can be prepared or tested beside the original. This is no fence: a cluster
-//! that is cut off from this host does not answer.
+//! A restored node asks at its first start, and an isolated copy at the end of its isolation, so that a restore can be prepared or tested
+//! beside the original. This is no fence: a cluster that is cut off from this host does not answer.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -16,6 +16,7 @@ use flotilla_pki::{SecretSet, Store};
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 
+use super::RestoreOptions;
 use crate::addresses;
 use crate::data_dir::{DataDir, DataDirError};
 use crate::succession::{Proofs, ask};
@@ -26,7 +27,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 const PROMPT_START_MS: u64 = 60_000;
 const FORMAT_VERSION: u32 = 1;
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct OriginalCluster {
     cluster_id: String,
     members: Vec<(NodeId, String)>,
@@ -34,9 +35,12 @@ pub(crate) struct OriginalCluster {
     restored_ms: Option<u64>,
     /// The operator has said that the original has done nothing since the backup.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) runs_pending_steps: bool,
+    runs_pending_steps: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     was_seen_working: bool,
+    /// The members are asked at the end of the isolation, instead of at the first start.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_for_isolated_copy: bool,
 }
 
 /// The service manager must not repeat this start, because one attempt would meet the original during an election or a restart.
@@ -44,12 +48,12 @@ pub(crate) struct OriginalCluster {
 pub(crate) enum WorkingOriginal {
     #[error(
         "the original cluster, or its promoted reserve, still works at {address}, and this restored node would deliver files twice: \
-         stop all its nodes and start this one again, or restore into an empty folder with --stopped for an isolated copy"
+         stop all its nodes and try again; only an isolated copy, restored with --stopped, may run beside it"
     )]
     Recognised { address: String },
     #[error(
         "a node answers at {address}, where the original cluster ran, and may be the original with a new secret or an earlier restore: \
-         stop its cluster and start this node again, or delete original.json in the data folder if that cluster is unrelated"
+         stop its cluster and try again, or delete original.json in the restored node's data folder if that cluster is unrelated"
     )]
     Unrecognised { address: String },
 }
@@ -74,12 +78,23 @@ impl OriginalCluster {
             restored_ms: Some(now_ms()),
             runs_pending_steps: false,
             was_seen_working: false,
+            is_for_isolated_copy: false,
         }
     }
 
+    pub(super) fn of_restore(state: &State, options: &RestoreOptions) -> Self {
+        let runs_pending_steps = options.safeguards.waivers.runs_pending_steps;
+        Self { runs_pending_steps, is_for_isolated_copy: options.is_stopped, ..Self::of(state) }
+    }
+
     /// Finds a member that has a primary or knows of a promoted reserve, or else an unknown node at a member's address. `dir` may have
-    /// saved addresses.
-    pub(in crate::setup) async fn find_working(&self, dir: &DataDir, secrets: &SecretSet) -> Option<WorkingOriginal> {
+    /// saved addresses. The nodes of a running copy, at `own_addresses`, are not unknown.
+    pub(in crate::setup) async fn find_working(
+        &self,
+        dir: &DataDir,
+        secrets: &SecretSet,
+        own_addresses: &[&str],
+    ) -> Option<WorkingOriginal> {
         let dialler = addresses::dialler(dir);
         let proofs = Proofs::new(secrets, &self.cluster_id);
         let inquiries: Vec<_> =
@@ -92,7 +107,7 @@ impl OriginalCluster {
             let is_working = match answer {
                 Ok(PlainAnswer::Member { has_primary, .. }) => has_primary,
                 Ok(PlainAnswer::Replaced { sealed }) => proofs.open_notice(&sealed).is_some(),
-                Ok(PlainAnswer::Refused) => {
+                Ok(PlainAnswer::Refused) if !own_addresses.contains(&address.as_str()) => {
                     unrecognised = Some(WorkingOriginal::Unrecognised { address: address.clone() });
                     false
                 }
@@ -112,22 +127,34 @@ impl OriginalCluster {
     /// Refuses the first start of a restored node while the original works. It may have worked until now, so the lost period ends here.
     pub(crate) async fn check_stopped(dir: &DataDir, pki: &Store) -> anyhow::Result<()> {
         let Some(original) = dir.read_versioned::<Self>(&note_file(dir), FORMAT_VERSION)? else { return Ok(()) };
-        let secrets = pki.load_secrets()?;
-        if let Some(working) = original.find_working(dir, &secrets).await {
-            if matches!(working, WorkingOriginal::Recognised { .. }) && original.runs_pending_steps {
-                Self { was_seen_working: true, ..original }.leave_note(dir)?;
-            }
-            return Err(working.into());
+        if original.is_for_isolated_copy {
+            return Ok(());
         }
-        if original.was_seen_working {
-            return Err(WaiverDisproved.into());
-        }
+        original.check(dir, &pki.load_secrets()?, &[]).await?;
+
         let now_ms = now_ms();
         if original.restored_ms.is_none_or(|at_ms| now_ms > at_ms.saturating_add(PROMPT_START_MS)) {
             let log_folder = dir.raft();
             tokio::task::spawn_blocking(move || extend_lost_period(&log_folder, now_ms)).await??;
         }
         Ok(dir.remove(&note_file(dir))?)
+    }
+
+    /// Refuses the end of an isolation while the original works. The note stays, because the isolation may still fail to end.
+    pub(crate) async fn check_for_copy(dir: &DataDir, secrets: &SecretSet, copy: &State) -> anyhow::Result<()> {
+        let Some(original) = dir.read_versioned::<Self>(&note_file(dir), FORMAT_VERSION)? else { return Ok(()) };
+        let own_addresses: Vec<_> = copy.members.values().map(|member| member.mesh_address.as_str()).collect();
+        original.check(dir, secrets, &own_addresses).await
+    }
+
+    async fn check(&self, dir: &DataDir, secrets: &SecretSet, own_addresses: &[&str]) -> anyhow::Result<()> {
+        if let Some(working) = self.find_working(dir, secrets, own_addresses).await {
+            if matches!(working, WorkingOriginal::Recognised { .. }) && self.runs_pending_steps {
+                Self { was_seen_working: true, ..self.clone() }.leave_note(dir)?;
+            }
+            return Err(working.into());
+        }
+        if self.was_seen_working { Err(WaiverDisproved.into()) } else { Ok(()) }
     }
 }
 
@@ -138,7 +165,7 @@ fn extend_lost_period(log_folder: &Path, now_ms: u64) -> Result<(), BeginError> 
 
 #[cfg(test)]
 mod tests {
-    use serde_json::Value;
+    use serde_json::{Value, json};
 
     use super::*;
 
@@ -158,5 +185,20 @@ mod tests {
         original.leave_note(&dir).unwrap();
         let written: Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
         assert_eq!(written, serde_json::from_str::<Value>(GOLDEN_V1).unwrap());
+    }
+
+    #[test]
+    fn the_note_keeps_its_optional_fields() {
+        let sample = json!({
+            "format_version": 1, "cluster_id": "0000000000000000000000000000002a", "members": [[2, "two.example:7000"]],
+            "restored_ms": 9, "runs_pending_steps": true, "was_seen_working": true, "is_for_isolated_copy": true,
+        });
+        let folder = tempfile::tempdir().unwrap();
+        let dir = DataDir::new(folder.path());
+        dir.write_json(&note_file(&dir), &sample).unwrap();
+
+        let original: OriginalCluster = dir.read_versioned(&note_file(&dir), FORMAT_VERSION).unwrap().unwrap();
+        original.leave_note(&dir).unwrap();
+        assert_eq!(dir.read_json::<Value>(&note_file(&dir)).unwrap(), Some(sample));
     }
 }

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use clap::Args;
-use flotilla_api::{ReserveStatus, RunningEvent, SiteHandOver, SiteHandOverPhase};
+use flotilla_api::{ReserveStatus, ReserveView, RunningEvent, SiteHandOver, SiteHandOverPhase};
 use flotilla_client::Client;
 
 use super::status::missing;
@@ -13,7 +13,7 @@ use crate::commands::call;
 use crate::commands::member::member_if_named;
 use crate::connection::connect;
 use crate::exit::{CHECK_FAILED, coded};
-use crate::output::{Format, answer, list};
+use crate::output::{Format, answer, list, remark};
 use crate::progress::Progress;
 
 const POLL: Duration = Duration::from_millis(250);
@@ -41,6 +41,11 @@ pub(super) async fn run(arguments: &HandOverArguments, format: Format) -> Result
     }
     let node = member_if_named(&client, arguments.node.as_ref()).await?;
     let mut status = call(client.reserve().await)?;
+    let chosen = status.reserves.iter().filter(|reserve| node.is_none_or(|to| to == reserve.node));
+    for warning in chosen.filter_map(ReserveView::clock_warning) {
+        remark(&warning);
+    }
+
     // Waiting is no change. Under four eyes, a second request would need another approval.
     let is_begun =
         |row: &SiteHandOver| row.phase != SiteHandOverPhase::Cancelling && node.is_none_or(|to| to == row.to);

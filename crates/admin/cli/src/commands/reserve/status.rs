@@ -62,7 +62,8 @@ fn shown(status: &ReserveStatus) -> String {
             reserve.last_contact_at.map_or_else(|| "never".to_owned(), |at| format!("{at:.0}")),
         )
     };
-    status.reserves.iter().map(block).chain(closure(status)).collect::<Vec<_>>().join("\n\n")
+    let warnings = status.reserves.iter().filter_map(ReserveView::clock_warning);
+    status.reserves.iter().map(block).chain(warnings).chain(closure(status)).collect::<Vec<_>>().join("\n\n")
 }
 
 /// The lines for `flotilla status`, each after a line break.
