@@ -154,7 +154,8 @@ fn code_of(rejection: &Rejection) -> Code {
         | R::Integrations(IntegrationInUse { .. } | ManagedByScim { .. } | TooManyIntegrations { .. }) => {
             Code::WrongState
         }
-        R::Administrators(SecondFactorExists { .. } | flotilla_model::PasswordsFromLeaver { .. }) => Code::WrongState,
+        R::Administrators(SecondFactorExists { .. } | flotilla_model::PasswordsFromLeaver { .. })
+        | R::Integrations(flotilla_model::RemovalLiftsLockOut { .. }) => Code::WrongState,
         R::Administrators(NoSuchLoginSession { .. }) => Code::NotFound,
         R::Grants(flotilla_model::NoSuchGrant { .. }) => Code::NotFound,
         R::Grants(flotilla_model::NotMailAddress { .. }) => Code::InvalidValue,

@@ -198,6 +198,7 @@ numbered! {
         TooManyIntegrations = 104,
         IntegrationInUse = 110,
         ManagedByScim = 183,
+        RemovalLiftsLockOut = 189,
     }
     Transfers(TransferRejection) {
         NoSuchTransfer = 69,

@@ -37,8 +37,8 @@ pub(super) fn add(routes: &mut Routes) {
     routes
         .delete("/accounts/{name}", remove)
         .named("deleteAccount", "Removes an account that has no files")
-        .explained("Refused while a route, an AS2 partner, a shared folder, a queued event or an open request names the account.")
-        .refuses(&[Code::AccountInUse]);
+        .explained("Refused while a route, an AS2 partner, a shared folder, a queued event or an open request names the account, and for a disabled account that its directory or provider could create again.")
+        .refuses(&[Code::AccountInUse, Code::WrongState]);
 }
 
 /// Validates an account name.

@@ -46,7 +46,8 @@ pub(super) fn add(routes: &mut Routes) {
     routes
         .delete("/administrators/{name}", remove)
         .named("deleteAdministrator", "Removes an administrator, but not the last one")
-        .refuses(&[Code::LastOfItsKind]);
+        .explained("Refused for a disabled administrator whom a directory or provider could create again.")
+        .refuses(&[Code::LastOfItsKind, Code::WrongState]);
     routes
         .post("/administrators/{name}/operations/unlock", unlock)
         .named("unlockAdministrator", "Unlocks an administrator who was locked after failed logins");

@@ -222,6 +222,9 @@ pub(super) fn remove_administrator(state: &mut State, name: &AccountName) -> Res
     if state.administrators.is_last_administrator(row) {
         return Err(LastAdministrator.into());
     }
+    if !row.enabled && state.formats().has(Feature::StaffPermits) {
+        state.integrations.check_disabled_removal(name, &row.password)?;
+    }
     state.administrators.rows.remove(name);
     state.administrators.end_api_tokens(name, None);
     state.administrators.keep_delegation_of(name, None);

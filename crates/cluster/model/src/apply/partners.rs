@@ -36,8 +36,9 @@ impl PartnerCommand {
 }
 
 fn remove_account(state: &mut State, name: &AccountName) -> Result<Outcome, Rejection> {
-    if !state.partners.accounts().contains(name) {
-        return Err(NoSuchAccount { name: name.clone() }.into());
+    let row = state.partners.accounts().get(name).ok_or_else(|| NoSuchAccount { name: name.clone() })?;
+    if !row.enabled && state.formats().has(crate::Feature::StaffPermits) {
+        state.integrations.check_disabled_removal(name, &row.password)?;
     }
     if state.files.usage(name).files > 0 {
         return Err(AccountNotEmpty { name: name.clone() }.into());

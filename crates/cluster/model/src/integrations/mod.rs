@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `integration` | the rows; saving and removing them |
-//! | `people` | the accounts and administrators that end with their directory or provider |
+//! | `people` | the accounts and administrators that end with their directory or provider, or that it would create again |
 //! | `site_state` | the outcome of logins to a site |
 //! | `outages` | pauses and outages of sites |
 //! | `site_slots` | a site's connection limit, divided among the nodes |

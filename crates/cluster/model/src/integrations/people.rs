@@ -1,10 +1,29 @@
-//! The people of a directory or provider lose their access with it, because nothing would report their leaving afterwards.
+//! The people of a directory or provider lose their access with it, because nothing would report their leaving afterwards. While it
+//! exists, it can create them again, so their rows have to keep their lock-outs.
 
+use super::{Integrations, ProvisionedKey};
 use crate::mention::Mention;
 use crate::{
-    ChangeSshAccess, Command, Feature, Password, PutAccount, PutIntegration, RemoveAdministratorCertificate,
-    RemoveIntegration, SetAdministratorEnabled, SshAccessChange, State,
+    AccountName, ChangeSshAccess, Command, Feature, Password, PutAccount, PutIntegration, Rejection,
+    RemovalLiftsLockOut, RemoveAdministratorCertificate, RemoveIntegration, SetAdministratorEnabled, SshAccessChange,
+    State,
 };
+
+impl Integrations {
+    /// Refuses to remove a disabled account or administrator whose directory or provider has not reported the person's leaving.
+    pub(crate) fn check_disabled_removal(&self, name: &AccountName, password: &Password) -> Result<(), Rejection> {
+        let person = password.directory_person().filter(|person| !person.is_gone && self.contains(&person.directory));
+        let Some(person) = person else { return Ok(()) };
+        // An administrator who was disabled here is never marked as gone, so only the user shows a deactivation.
+        let mut rows = self.provisioning.find(&person.directory, ProvisionedKey::Person(person.id.clone()));
+        let user = rows.find_map(|(_, row)| row.user.as_ref());
+        if user.is_some_and(|user| !user.is_active) {
+            return Ok(());
+        }
+        let provider = person.directory.clone();
+        Err(RemovalLiftsLockOut { name: name.clone(), provider, has_scim_user: user.is_some() }.into())
+    }
+}
 
 /// The commands that disable the people of an integration, if `command` removes it or changes its kind. The people are not marked as
 /// gone, because a later integration of the same name would bring them back.

@@ -19,4 +19,18 @@ pub enum IntegrationRejection {
         "{provider} manages {name} by SCIM, and no deactivation would reach it with a local password: add a further login or a local administrator instead"
     )]
     ManagedByScim { name: AccountName, provider: IntegrationName },
+    #[error(
+        "{name} is disabled here, and after a removal {provider} could create {name} again, enabled: keep {name} disabled, or {}",
+        steps_before_removal(*has_scim_user)
+    )]
+    RemovalLiftsLockOut { name: AccountName, provider: IntegrationName, has_scim_user: bool },
+}
+
+/// Without SCIM, the cluster may never learn that a disabled person has left. A local password detaches the login without opening it.
+fn steps_before_removal(has_scim_user: bool) -> &'static str {
+    if has_scim_user {
+        "first deactivate or delete the user by SCIM"
+    } else {
+        "first end the person's access there, and then set a password here, which makes the login local and leaves it disabled"
+    }
 }

@@ -2,6 +2,7 @@
 
 mod groups;
 mod namesakes;
+mod removals;
 mod users;
 mod withdrawals;
 
@@ -105,3 +106,13 @@ fn member(path: &str) -> Value {
 
 /// The turn for large trees belongs to the process, so the tests that need it run one after the other.
 static LARGE_REQUESTS: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+
+/// Returns the paths of the user and the group.
+async fn operator_who_has_left(company: &Company) -> (String, String) {
+    let ann = company.user("ann").await;
+    let operators = json!({"displayName": "Operators", "externalId": "7f-ops", "members": [member(&ann)]});
+    let group = company.create("Groups", operators).await;
+    let (status, leaver) = company.call("PUT", &ann, json!({"userName": "ann", "active": false})).await;
+    assert_eq!((status, &leaver["externalId"]), (200, &json!("x-ann")));
+    (ann, group)
+}

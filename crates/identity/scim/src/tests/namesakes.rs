@@ -2,16 +2,6 @@
 
 use super::*;
 
-/// Returns the paths of the user and the group.
-async fn operator_who_has_left(company: &Company) -> (String, String) {
-    let ann = company.user("ann").await;
-    let operators = json!({"displayName": "Operators", "externalId": "7f-ops", "members": [member(&ann)]});
-    let group = company.create("Groups", operators).await;
-    let (status, leaver) = company.call("PUT", &ann, json!({"userName": "ann", "active": false})).await;
-    assert_eq!((status, &leaver["externalId"]), (200, &json!("x-ann")));
-    (ann, group)
-}
-
 #[tokio::test]
 async fn a_namesake_gets_neither_the_leavers_login_nor_its_groups() {
     let profile = json!({"userName": "ann", "externalId": "newcomer", "active": true});

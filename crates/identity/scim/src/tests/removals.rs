@@ -1,0 +1,87 @@
+//! The removal of a disabled person, whom the next login would create again.
+
+use flotilla_model::{RemovalLiftsLockOut, RemoveAccount, RemoveIntegration, SetAdministratorEnabled};
+
+use super::*;
+
+fn ann() -> AccountName {
+    "ann".parse().unwrap()
+}
+
+fn disable_ann(company: &Company) {
+    company.log.apply(Command::Partners(PutAccount(PutAccount { enabled: Some(false), ..PutAccount::new(ann(), 1) })));
+    company.log.apply(Command::from(SetAdministratorEnabled { name: ann(), is_enabled: false, now_ms: 1 }));
+}
+
+fn removals(company: &Company) -> [Result<(), flotilla_model::Rejection>; 2] {
+    let commands = [Command::from(RemoveAccount { name: ann() }), RemoveAdministrator { name: ann() }.into()];
+    commands.map(|command| State::clone(&company.log.state()).apply(&command).map(drop))
+}
+
+fn assert_refused(company: &Company, has_scim_user: bool) {
+    let refusal = Err(RemovalLiftsLockOut { name: ann(), provider: company.name.clone(), has_scim_user }.into());
+    assert_eq!(removals(company), [refusal.clone(), refusal]);
+}
+
+#[tokio::test]
+async fn a_disabled_person_can_be_removed_only_after_the_provider_has_reported_their_leaving() {
+    for (method, body) in [
+        ("DELETE", Value::Null),
+        ("PUT", json!({"userName": "ann", "active": false})),
+        ("PUT", json!({"userName": "ann", "externalId": "namesake", "active": true})),
+    ] {
+        let company = Company::new();
+        let user = company.user("ann").await;
+        let group = json!({"displayName": "Partners", "externalId": "7f-ops", "members": [member(&user)]});
+        company.create("Groups", group).await;
+        assert_eq!(removals(&company), [Ok(()), Ok(())]);
+
+        disable_ann(&company);
+        assert_refused(&company, true);
+        company.call(method, &user, body).await;
+        assert_eq!(removals(&company), [Ok(()), Ok(())]);
+    }
+}
+
+#[tokio::test]
+async fn without_scim_a_disabled_person_can_be_removed_once_detached_from_the_provider() {
+    let password = Some(Password::Hash("x".to_owned()));
+    let local_passwords = vec![
+        Command::Partners(PutAccount(PutAccount { password: password.clone(), ..PutAccount::new(ann(), 1) })),
+        Command::from(PutAdministrator {
+            name: ann(),
+            password,
+            role: None,
+            accounts: None,
+            groups: Vec::new(),
+            must_change_password: false,
+            handles_files: None,
+            now_ms: 1,
+        }),
+    ];
+    let no_provider = vec![RemoveIntegration { name: "corp".parse().unwrap(), expected_version: None }.into()];
+    let person = Person {
+        dn: String::new(),
+        id: "s-ann".to_owned(),
+        name: "ann".to_owned(),
+        groups: vec!["partners".to_owned(), "7f-ops".to_owned()],
+        public_keys: Vec::new(),
+        refusal: None,
+    };
+    for commands in [local_passwords, no_provider] {
+        let company = Company::new();
+        for side in [Side::Partners, Side::Administrators] {
+            company.provider().sign_on(&company.log, side, &person, None, false).await.unwrap();
+        }
+        disable_ann(&company);
+        assert_refused(&company, false);
+
+        for command in commands {
+            company.log.apply(command);
+        }
+        let state = company.log.state();
+        assert!(!state.partners.accounts().get(&ann()).unwrap().enabled);
+        assert!(!state.administrators.get(&ann()).unwrap().enabled);
+        assert_eq!(removals(&company), [Ok(()), Ok(())]);
+    }
+}
