@@ -147,6 +147,7 @@ impl ServiceSecretArguments {
 }
 
 pub(super) fn report_saved(noun: IntegrationNoun, name: &str, done: &Done, format: Format) -> Result<()> {
+    super::added::remark_on_kept(done);
     answer(format, done, |_| format!("{name} saved; check it with 'flotilla {} test {name}'", noun.word()))
 }
 
@@ -305,6 +306,7 @@ pub(super) async fn change(noun: IntegrationNoun, mut arguments: ChangeArguments
     let patch = IntegrationPatch { password, secrets, passphrase, ..patch };
     let loss = Dropped::ask(name, lost_by_patch(&before, &patch), dropped::WHOLE_LIST)?;
     let done = loss.report(call(client.patch_integration(name, &patch).await))?;
+    super::added::remark_on_kept(&done);
     if before.kind == "scanner" {
         remark(&format!("a scanner may pass large files unexamined: check it with 'flotilla integration test {name}'"));
     }

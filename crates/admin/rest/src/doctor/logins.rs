@@ -96,7 +96,7 @@ fn missing_factors(state: &State, node: NodeId) -> Option<Finding> {
 }
 
 /// Returns `None` if there are no names.
-pub(super) fn listed(mut names: Vec<String>) -> Option<String> {
+pub(crate) fn listed(mut names: Vec<String>) -> Option<String> {
     let more = names.len().saturating_sub(NAMES_MAX);
     names.truncate(NAMES_MAX);
     names.extend((more > 0).then(|| format!("and {more} more")));

@@ -98,7 +98,7 @@ pub(crate) use guards::full_guards;
 pub(crate) use history::history_findings;
 pub(crate) use invitations::invitation_findings;
 pub(crate) use latest_recovery::latest_recovery;
-pub(crate) use logins::{closed_after_leavers, login_problems};
+pub(crate) use logins::{closed_after_leavers, listed, login_problems};
 pub(crate) use node_health::{cluster_time, low_space};
 pub(crate) use operators::operator_findings;
 pub(crate) use peers::peer_findings;

@@ -112,8 +112,11 @@ pub async fn change(
     if let Some(code) = code {
         integration = edge_keys::pair(&admin, &caller, &state, &name, integration, &code, expected_version).await?;
     }
+    let warnings = mappings::dropped_roles(&state, &name, &integration);
     let command = Command::Integrations(PutIntegration { name, integration, expected_version, now_ms: now_ms() });
-    Ok(changed(&admin.change(&caller, command).await?))
+    let mut response = changed(&admin.change(&caller, command).await?);
+    response.document.remedies = warnings;
+    Ok(response)
 }
 
 /// Validates a request, and builds the row. Sets `expected_version` if the row depends on the stored one.

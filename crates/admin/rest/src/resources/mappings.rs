@@ -1,9 +1,12 @@
 //! Mappings from the groups of a directory or provider to local groups and roles.
 
 use flotilla_config::{DirectorySettings, PartnerMapping, RoleMapping, SignOnSettings};
-use flotilla_model::{AdministratorRole, GroupName, Integration, State};
+use flotilla_ldap::normal_dn;
+use flotilla_model::{
+    Administrator, AdministratorRole, ApprovalRequest, GroupName, Integration, IntegrationName, State, approvals,
+};
 
-use super::integrations::DIRECTORY;
+use super::integrations::{DIRECTORY, settings_of};
 use crate::error::ApiError;
 
 pub(super) fn check(state: &State, partners: &[PartnerMapping], roles: &[RoleMapping]) -> Result<(), ApiError> {
@@ -51,4 +54,38 @@ pub(super) fn problem(state: &State, row: &Integration) -> Option<String> {
     let partners = partners_of(row);
     let group = missing_group(state, &partners)?;
     Some(format!("there is no group {group:?}, so the partners who are mapped to it cannot log in"))
+}
+
+fn roles_of(row: &Integration) -> Vec<RoleMapping> {
+    let view = settings_of(row);
+    view.directory.map(|settings| settings.roles).or(view.sign_on.map(|settings| settings.roles)).unwrap_or_default()
+}
+
+/// The warnings for the groups that `new` no longer maps, while somebody has their role. A mistyped group cannot be told from an intended
+/// withdrawal, and the tokens of a person who has lost a role must not return.
+pub(super) fn dropped_roles(before: &State, name: &IntegrationName, new: &Integration) -> Vec<String> {
+    let mut dropped = before.integrations.get(name).map(roles_of).unwrap_or_default();
+    let kept = roles_of(new);
+    dropped.retain(|old| kept.iter().all(|one| normal_dn(&one.members_of) != normal_dn(&old.members_of)));
+    let is_own = |row: &&Administrator| row.password.directory_person().is_some_and(|person| person.directory == *name);
+    let mut warnings = Vec::new();
+    for RoleMapping { members_of, role } in dropped {
+        let holders =
+            before.administrators.values().filter(is_own).filter(|row| row.enabled && row.role.name() == role);
+        let holders = holders.map(|row| row.name.to_string()).collect();
+        warnings.extend(crate::doctor::listed(holders).map(|holders| {
+            format!(
+                "{members_of:?} no longer gives the role {role}, which {holders} may lose; the API tokens that end with \
+                 a role do not return, so check the names of the groups now"
+            )
+        }));
+    }
+    warnings
+}
+
+/// Like [`dropped_roles`], for the approver of a change to one integration.
+pub(super) fn dropped_by_request(state: &State, id: u64, row: &ApprovalRequest) -> Option<Vec<String>> {
+    let name = IntegrationName::parse(&row.subject).ok().filter(|_| row.operation == "integration.put")?;
+    let after = approvals::state_after_request(state, id).ok()?;
+    Some(dropped_roles(state, &name, after.integrations.get(&name)?))
 }

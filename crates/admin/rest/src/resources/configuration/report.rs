@@ -80,6 +80,7 @@ impl Planner<'_> {
             warnings.extend(self.provider_warning(item));
             warnings.extend(self.kept_at_reset(original, item));
             warnings.extend(self.changed_access(item).unwrap_or_default());
+            warnings.extend(self.dropped_roles(original, item).unwrap_or_default());
         }
         // A changed account can lose a value that its unchanged route uses.
         let own = match only {
@@ -184,6 +185,12 @@ impl Planner<'_> {
         let more = changes.len() - warnings.len();
         warnings.extend((more > 0).then(|| format!("{item}: there are {more} more such changes")));
         Some(warnings)
+    }
+
+    fn dropped_roles(&self, original: &State, item: &Item) -> Option<Vec<String>> {
+        let name = IntegrationName::parse(&item.name).ok().filter(|_| item.section == Section::SignOn)?;
+        let warnings = crate::resources::mappings::dropped_roles(original, &name, self.state.integrations.get(&name)?);
+        Some(warnings.iter().map(|warning| format!("{item}: {warning}")).collect())
     }
 
     fn provider_warning(&self, item: &Item) -> Option<String> {
