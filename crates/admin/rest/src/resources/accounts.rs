@@ -107,7 +107,7 @@ pub async fn change(
     settings_check::check_new_accounts_in(&state, std::slice::from_ref(&command))?;
     let mut response = changed(&admin.change(&caller, command).await?);
     response.document.remedies = remedies(&state, &admin.view().state, &name);
-    Ok(super::new_password::with_kept(&admin, reset, response))
+    Ok(super::new_password::with_kept(&admin, &state, reset, response))
 }
 
 /// The side effects of a change to the account.
@@ -170,7 +170,7 @@ async fn patch(
     let before = admin.view().state;
     let mut response = changed(&amend(&admin, &caller, expected_version, make).await?);
     response.document.remedies = remedies(&before, &admin.view().state, &name);
-    Ok(super::new_password::with_kept(&admin, reset, response))
+    Ok(super::new_password::with_kept(&admin, &before, reset, response))
 }
 
 /// Returns whether the caller acts as a delegate for a group, whose command must then pass [`Scope::require_commands`]. For an account

@@ -109,7 +109,7 @@ pub async fn change(
     let command = command(&state, &name, &change, password_hash)?;
     let command = if_version(VersionedRow::Administrator(name.clone()), expected_version, command);
     let response = changed(&admin.change(&caller, command).await?);
-    Ok(super::new_password::with_kept(&admin, reset, with_remedies(&admin, &state, &name, &change, response)))
+    Ok(super::new_password::with_kept(&admin, &state, reset, with_remedies(&admin, &state, &name, &change, response)))
 }
 
 async fn patch(
@@ -145,7 +145,7 @@ async fn change_row(
     };
     let former = admin.view().state;
     let response = changed(&amend(admin, caller, expected_version, make).await?);
-    Ok(super::new_password::with_kept(admin, reset, with_remedies(admin, &former, name, change, response)))
+    Ok(super::new_password::with_kept(admin, &former, reset, with_remedies(admin, &former, name, change, response)))
 }
 
 /// Adds the logins that a lost role, group or account has closed to the response, and the credentials that it leaves behind.
@@ -347,8 +347,10 @@ pub async fn disable(
     name: web::Path<String>,
 ) -> Result<web::Json<Done>, ApiError> {
     let state = admin.fresh_view().await?.state;
-    // A directory or provider enables again whom it has marked as gone, so that mark has to go.
-    if let Some(row) = state.administrators.get(&name_in_path(&name)?).filter(|row| !row.enabled)
+    // A directory or provider enables again whom it has marked as gone, so that mark has to go. After the upgrade, the
+    // disabling itself removes it.
+    if !state.formats().has(flotilla_model::Feature::StaffPermits)
+        && let Some(row) = state.administrators.get(&name_in_path(&name)?).filter(|row| !row.enabled)
         && let Some(person) = row.password.directory_person().filter(|person| person.is_gone)
     {
         let person = flotilla_model::DirectoryPerson { is_gone: false, ..person.clone() };

@@ -19,7 +19,7 @@ use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::problems::Code;
 use crate::rehearsal;
-use crate::server::{Administer, Anybody, Body, Caller, Credential, Read, checked_reason};
+use crate::server::{Administer, Anybody, Body, Caller, Credential, Read, check_requester, checked_reason};
 
 const REASON_BYTES_MAX: usize = 200;
 
@@ -159,7 +159,8 @@ pub async fn list(
     let mut items: Vec<ApprovalView> = rows.map(|(id, row)| caller.shown(&state, describe(&state, *id, row))).collect();
     let marking = web::block(move || {
         for view in items.iter_mut().filter(|view| view.status.is_open()) {
-            view.is_stale = approvals::state_after_request(&state, view.id).is_err();
+            view.is_stale =
+                check_requester(&state, view.id).is_err() || approvals::state_after_request(&state, view.id).is_err();
         }
         Page { items, next_cursor: None }
     });
@@ -207,12 +208,13 @@ pub async fn rehearse_within(
 /// A request as its approver reads it. Blocks, because it applies the change to a copy of the state.
 pub fn detail(state: &State, id: u64, row: &ApprovalRequest) -> ApprovalDetail {
     let differences = if row.status.is_open() { approvals::difference_of(state, id) } else { Ok(Vec::new()) };
-    let (changes, remarks, obstacle): (Vec<_>, _, _) = match differences {
+    let (changes, remarks, obstacle): (Vec<_>, _, _) = match check_requester(state, id).and(differences) {
         Ok(differences) => {
             let remarks = [
                 approvals::remarks_on_request(state, id),
                 configuration::undone_by_request(state, id),
                 approvals::kept_by_request(state, id).unwrap_or_default(),
+                super::mappings::dropped_by_request(state, id, row).unwrap_or_default(),
                 Vec::from_iter(configuration::upload_wait_of_request(differences.len())),
             ];
             (differences.into_iter().map(|one| change_view(state, one)).collect(), remarks.concat(), None)
@@ -231,6 +233,7 @@ pub async fn approve(
 ) -> Result<web::Json<ApprovalView>, ApiError> {
     upgrade::check_approval(&admin, *id).await?;
     super::staging::prepare_approval(&admin, &caller, *id).await?;
+    check_requester(&admin.fresh_view().await?.state, *id)?;
     decide(&admin, &caller, *id, ApprovalChange::Approve { request: *id }).await
 }
 

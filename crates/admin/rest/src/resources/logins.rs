@@ -131,8 +131,9 @@ pub async fn change(
         });
         Ok((old.map_or(0, |row| row.version), command))
     };
+    let former = admin.view().state;
     let response = changed(&amend(&admin, &caller, expected_version, make).await?);
-    Ok(super::new_password::with_kept(&admin, reset, response))
+    Ok(super::new_password::with_kept(&admin, &former, reset, response))
 }
 
 /// The first login shares its row with the account, so a limit would apply to all logins.

@@ -110,7 +110,13 @@ pub(super) fn require_readable_list(search: Result<(), CredentialError>) -> Resu
 }
 
 /// Adds the credentials that outlast a new password to the response. `reset` is `None` if the change has set no password.
-pub(super) fn with_kept(admin: &Admin, reset: Option<LoginName>, mut response: Versioned<Done>) -> Versioned<Done> {
+pub(super) fn with_kept(
+    admin: &Admin,
+    former: &State,
+    reset: Option<LoginName>,
+    mut response: Versioned<Done>,
+) -> Versioned<Done> {
+    response.document.remedies.extend(reset.as_ref().and_then(|owner| grants::detached_from_source(former, owner)));
     let kept = reset.map(|owner| grants::kept_credentials(&admin.view().state, &owner));
     response.document.still_valid.extend(kept.iter().flatten().map(ToString::to_string));
     response

@@ -51,7 +51,7 @@ pub use idempotency::IdempotencyKey;
 pub(crate) use idempotency::IdempotentCreation;
 pub(crate) use merge_patch::{MergePatch, Patch};
 pub use permits::{EventDataKeys, GuardedCredentials, GuardedNodes, GuardedPorts, GuardedSecretHandle};
-pub(crate) use permits::{GuardedSecrets, SealedKind, StaffAction, StaffOperation, StaffPermit};
+pub(crate) use permits::{GuardedSecrets, SealedKind, StaffAction, StaffOperation, StaffPermit, check_requester};
 pub(crate) use precondition::tag;
 pub use precondition::{IfFingerprint, IfMatch, Precondition, Tagged, Versioned};
 pub use reads::{PartnerData, REST_READS, RecordedReads, record_read};

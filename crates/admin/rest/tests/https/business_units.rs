@@ -202,3 +202,59 @@ async fn a_delegate_cannot_hide_a_lock_out_by_removing_keys() {
     root.remove_ssh_key("cy", &keys[0].id).await.unwrap();
     harness.stop().await;
 }
+
+#[actix_web::test]
+async fn only_an_administrator_makes_a_person_of_a_directory_local() {
+    use flotilla_model::{DirectoryPerson, Integration, Password, PutAccount, PutIntegration};
+    let (harness, uwe, dora) = unit().await;
+    let source = || "people".parse().unwrap();
+    let integration = Integration { kind: Integration::SIGN_ON.to_owned(), ..Integration::default() };
+    harness.log.apply(Command::from(PutIntegration {
+        name: source(),
+        integration,
+        expected_version: None,
+        now_ms: NOW_MS,
+    }));
+    let password =
+        Some(Password::Directory(DirectoryPerson { directory: source(), id: "1".to_owned(), is_gone: true }));
+    harness.log.apply(Command::Partners(PutAccount(PutAccount {
+        password,
+        ..PutAccount::new("ann".parse().unwrap(), NOW_MS)
+    })));
+
+    let reset = json!({"password": "violet tractor marmalade"});
+    for delegate in [&uwe, &dora] {
+        assert_eq!(code(delegate.put_account("ann", &document(reset.clone()), None).await), "forbidden");
+        assert_eq!(code(delegate.put_partner_login("ann", "ann", &document(reset.clone()), None).await), "forbidden");
+    }
+    let done = harness.local().put_account("ann", &document(reset), None).await.unwrap();
+    assert!(done.remedies.concat().contains("independent of people"), "{done:?}");
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_request_is_stale_once_its_delegate_could_no_longer_make_it() {
+    use flotilla_model::{PutAccount, StoredSetting};
+    let (harness, uwe, dora) = unit().await;
+    let second = json!({"password": PASSWORD, "role": "administrator"});
+    harness.local().put_administrator("second", &document(second)).await.unwrap();
+    uwe.put_account("ann", &document(json!({"is_enabled": false})), None).await.unwrap();
+    harness.local().put_four_eyes(&document(json!({"enabled": true}))).await.unwrap();
+    uwe.put_account("ann", &document(json!({"is_enabled": true})), None).await.unwrap_err();
+    uwe.put_partner_login("ann", "erp", &document(json!({"kind": "program"})), None).await.unwrap_err();
+    dora.put_account("ann", &document(json!({"password": "violet tractor marmalade"})), None).await.unwrap_err();
+    let ids: Vec<u64> = harness.log.state().approvals.requests().iter().map(|(id, _)| *id).collect();
+
+    let approver = harness.with_password("second", PASSWORD);
+    let ann = || PutAccount::new("ann".parse().unwrap(), NOW_MS);
+    let lock_out = PutAccount { enabled: Some(false), ..ann() };
+    let moving = PutAccount { settings: vec![StoredSetting::Groups(vec!["retail".parse().unwrap()])], ..ann() };
+    for (change, id) in [(lock_out, ids[0]), (moving, ids[1])] {
+        assert_eq!(approver.approval(id).await.unwrap().obstacle, None);
+        assert_eq!(approver.approval(ids[2]).await.unwrap().obstacle, None);
+        harness.log.apply(Command::Partners(PutAccount(change)));
+        assert!(approver.approval(id).await.unwrap().request.is_stale);
+        assert!(approver.approve(id).await.unwrap_err().to_string().contains("stale"));
+    }
+    harness.stop().await;
+}

@@ -51,7 +51,13 @@ async fn with_overdue_administrator() -> Harness {
     };
     harness.log.apply(Command::set_parameter(limit, String::new(), NOW_MS));
     harness.local().apply_configuration(&request(FILE)).await.unwrap();
-    let person = DirectoryPerson { directory: "corp".parse().unwrap(), id: "7f3a".to_owned(), is_gone: false };
+    put_olga(&harness, false);
+    harness.log.apply(Command::Tick { now_ms: now_ms() });
+    harness
+}
+
+fn put_olga(harness: &Harness, is_gone: bool) {
+    let person = DirectoryPerson { directory: "corp".parse().unwrap(), id: "7f3a".to_owned(), is_gone };
     harness.log.apply(Command::Administrators(PutAdministrator {
         name: olga(),
         password: Some(Password::Directory(person)),
@@ -62,8 +68,6 @@ async fn with_overdue_administrator() -> Harness {
         handles_files: None,
         now_ms: NOW_MS,
     }));
-    harness.log.apply(Command::Tick { now_ms: now_ms() });
-    harness
 }
 
 fn sign_on(harness: &Harness) {
@@ -96,6 +100,12 @@ async fn tokens_certificates_and_links_wait_for_a_sign_on() {
         program.status().await.unwrap();
     }
     link().unwrap();
+
+    // Staff may have enabled a person whom the provider no longer admits.
+    put_olga(&harness, true);
+    for program in &programs {
+        program.status().await.unwrap_err();
+    }
     harness.stop().await;
 }
 
@@ -162,4 +172,19 @@ async fn four_eyes_and_lasting_authors_need_two_people_in_either_order() {
         assert!(error.problem().unwrap().detail.contains("one person may hold"), "{error}");
         harness.stop().await;
     }
+}
+
+#[actix_web::test]
+async fn a_change_that_unmaps_a_role_group_names_the_people_at_risk() {
+    let harness = with_overdue_administrator().await;
+    let names_olga = |warnings: &[String]| warnings.iter().any(|one| one.contains(&format!("{OLGA} may lose")));
+    for (group, is_dropped) in [("Staff", false), ("stafff", true)] {
+        let mut plan = request(&FILE.replace("staff", group));
+        plan.dry_run = true;
+        assert_eq!(names_olga(&harness.local().apply_configuration(&plan).await.unwrap().warnings), is_dropped);
+
+        let patch = document(json!({"sign_on": {"roles": [{"members_of": group, "role": "administrator"}]}}));
+        assert_eq!(names_olga(&harness.local().patch_integration("corp", &patch).await.unwrap().remedies), is_dropped);
+    }
+    harness.stop().await;
 }

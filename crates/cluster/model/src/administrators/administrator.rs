@@ -121,6 +121,15 @@ impl Administrators {
         self.rows.update(name, |row| row.is_dormant = true);
     }
 
+    /// A directory or provider enables only the administrators whom it has marked as gone.
+    pub(crate) fn unmark_gone(&mut self, name: &AccountName) {
+        self.rows.update(name, |row| {
+            if let Password::Directory(person) = &mut row.password {
+                person.is_gone = false;
+            }
+        });
+    }
+
     /// Records who else has seen the administrator's credentials.
     pub(crate) fn set_sharing(&mut self, owner: &AccountName, sharing: Sharing) {
         self.rows.update(owner, |row| row.sharing = sharing);

@@ -123,6 +123,7 @@ pub(crate) fn carried_out_with(
     note_lowered_limits(state, by, lowered);
     note_makers(state, &former, by, command);
     partners::note_delegate_lock(state, &former, &by.0.who, command);
+    crate::integrations::note_staff_lock_out(state, &by.0.who, command);
     let (mut values, changes) = effect_since(state, &former, command, describer);
     match (command, &outcome) {
         (Command::Audit(RecordOperation { before, after, .. }), _) => values = [before.clone(), after.clone()],

@@ -37,7 +37,10 @@ impl PartnerCommand {
 
 fn remove_account(state: &mut State, name: &AccountName) -> Result<Outcome, Rejection> {
     let row = state.partners.accounts().get(name).ok_or_else(|| NoSuchAccount { name: name.clone() })?;
-    if !row.enabled && state.formats().has(crate::Feature::StaffPermits) {
+    let own = state.settings_of(name).without_groups();
+    let has_expired = own.expires_ms().is_some_and(|expires_ms| expires_ms <= state.header.clock_ms);
+    let is_locked_out = !row.enabled || own.is_logins_only() || has_expired;
+    if is_locked_out && state.formats().has(crate::Feature::StaffPermits) {
         state.integrations.check_disabled_removal(name, &row.password)?;
     }
     if state.files.usage(name).files > 0 {

@@ -70,7 +70,7 @@ pub use kinds::{ChangeKind, kinds_of_change};
 pub(crate) use lock_outs::is_lock_out;
 pub use outline::RequestOutline;
 pub use requested_files::contents_in_words;
-pub use rights::{EffectNeed, is_permitted_to_provider, judge_effects, lacks_file_right};
+pub use rights::{EffectNeed, is_permitted_to_provider, judge_effects, lacks_file_right, requested_by_delegate};
 pub(crate) use safeguards::RequestNotes;
 pub use scim_holders::ScimHolders;
 pub use still_valid::{kept_by_request, remedies_if_disabled};

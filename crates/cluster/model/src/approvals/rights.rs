@@ -4,8 +4,8 @@ use super::keyholders::{TOKEN, certificate_name, name_of};
 use super::{EffectKind, StaffEffect, effects_of};
 use crate::administrators::administrator_named;
 use crate::{
-    ChangeSshAccess, Command, Feature, IntegrationName, Origin, Password, Provision, PutAccount, PutAdministrator,
-    RecordOperation, SetAdministratorEnabled, State,
+    AdministratorRole, ApprovalStatus, ChangeSshAccess, Command, Feature, IntegrationName, Origin, Password, Provision,
+    PutAccount, PutAdministrator, RecordOperation, SetAdministratorEnabled, State,
 };
 
 /// A condition that the author of an effect must meet.
@@ -62,6 +62,16 @@ pub(super) fn exceeds_file_right(state: &State, origin: &Origin, credential: &st
     state.formats().has(Feature::StaffPermits)
         && lacks_file_right(state, origin, credential)
         && commands.iter().any(needs_right)
+}
+
+/// The requester and the commands of a waiting request, if a delegate has made it.
+pub fn requested_by_delegate(state: &State, request: u64) -> Option<(&str, Vec<Command>)> {
+    let row = state.approvals.requests().get(&request).filter(|row| row.status == ApprovalStatus::Waiting)?;
+    let requester = administrator_named(state, name_of((&row.origin, row.credential.as_str()))?)?;
+    if requester.role != AdministratorRole::Delegate {
+        return None;
+    }
+    Some((requester.name.as_str(), state.approvals.stored_change(request, row).ok()?.commands()))
 }
 
 /// A provider's scope is its own people, and its only effect is on their access. A provider cannot give the right to handle files.

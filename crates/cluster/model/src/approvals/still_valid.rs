@@ -68,6 +68,7 @@ pub fn kept_by_request(state: &State, request: u64) -> Option<Vec<String>> {
         let (LoginName::Partner(name) | LoginName::Administrator(name)) = owner;
         let kept = kept_in_words(&kept_credentials(&after, owner));
         remarks.extend(kept.map(|kept| format!("with the new password of {name}, {kept}")));
+        remarks.extend(crate::grants::detached_from_source(state, owner));
     }
     if let Some(name) = leaver {
         let kept = kept_in_words(&left_by(&after, name.as_str()));

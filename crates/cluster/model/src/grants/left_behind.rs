@@ -226,6 +226,19 @@ pub fn restored_by_source(name: &AccountName, password: &crate::Password) -> Opt
     ))
 }
 
+/// The warning for a new password that takes a login away from its directory or provider. `former` is the state before that password.
+pub fn detached_from_source(former: &State, owner: &LoginName) -> Option<String> {
+    let (name, password) = match owner {
+        LoginName::Partner(name) => (name, &former.partners.login_row(name)?.password),
+        LoginName::Administrator(name) => (name, &former.administrators.get(name)?.password),
+    };
+    let person = password.directory_person().filter(|person| former.integrations.contains(&person.directory))?;
+    let source = &person.directory;
+    let effect =
+        if person.is_gone { "the departure that it has reported no longer ends" } else { "leaving it will not end" };
+    Some(format!("the password makes {name} a local login, independent of {source}: {effect} the person's access"))
+}
+
 /// The administrators who have lost their role in one change, such as the removal of their provider.
 pub fn leavers_between(former: &State, state: &State) -> Vec<String> {
     let names = former.administrators.values().map(|row| row.name.to_string());

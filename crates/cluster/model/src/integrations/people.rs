@@ -25,6 +25,17 @@ impl Integrations {
     }
 }
 
+/// Follows a command of `author`. If staff disable an administrator who is gone, the directory or provider must not undo that.
+pub(crate) fn note_staff_lock_out(state: &mut State, author: &str, command: &Command) {
+    let is_by_source = matches!(author.split_once(' '), Some(("directory" | "sign-on", _)));
+    if let Command::Administrators(SetAdministratorEnabled { name, is_enabled: false, .. }) = command
+        && !is_by_source
+        && state.formats().has(Feature::StaffPermits)
+    {
+        state.administrators.unmark_gone(name);
+    }
+}
+
 /// The commands that disable the people of an integration, if `command` removes it or changes its kind. The people are not marked as
 /// gone, because a later integration of the same name would bring them back.
 pub(crate) fn disabling_people(state: &State, command: &Command, now_ms: u64) -> Vec<Command> {

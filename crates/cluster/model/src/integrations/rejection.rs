@@ -20,7 +20,7 @@ pub enum IntegrationRejection {
     )]
     ManagedByScim { name: AccountName, provider: IntegrationName },
     #[error(
-        "{name} is disabled here, and after a removal {provider} could create {name} again, enabled: keep {name} disabled, or {}",
+        "{name} is locked out here, and after a removal {provider} could create {name} again, enabled: keep {name}, or {}",
         steps_before_removal(*has_scim_user)
     )]
     RemovalLiftsLockOut { name: AccountName, provider: IntegrationName, has_scim_user: bool },
@@ -31,6 +31,6 @@ fn steps_before_removal(has_scim_user: bool) -> &'static str {
     if has_scim_user {
         "first deactivate or delete the user by SCIM"
     } else {
-        "first end the person's access there, and then set a password here, which makes the login local and leaves it disabled"
+        "first end the person's access there, and then set a password here, which makes the login local and keeps the lock-out"
     }
 }

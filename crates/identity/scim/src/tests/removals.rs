@@ -1,6 +1,9 @@
-//! The removal of a disabled person, whom the next login would create again.
+//! Lock-outs by staff, which neither a removal nor the provider may lift.
 
-use flotilla_model::{RemovalLiftsLockOut, RemoveAccount, RemoveIntegration, SetAdministratorEnabled};
+use flotilla_model::{
+    EncodedCommand, Origin, RemovalLiftsLockOut, RemoveAccount, RemoveIntegration, SetAdministratorEnabled,
+    StoredSetting,
+};
 
 use super::*;
 
@@ -84,4 +87,31 @@ async fn without_scim_a_disabled_person_can_be_removed_once_detached_from_the_pr
         assert!(!state.administrators.get(&ann()).unwrap().enabled);
         assert_eq!(removals(&company), [Ok(()), Ok(())]);
     }
+}
+
+#[tokio::test]
+async fn an_expiry_or_a_disabled_first_login_also_prevents_the_removal() {
+    for limit in [StoredSetting::LoginsOnly(true), StoredSetting::ExpiresMs(Some(1))] {
+        let company = Company::new();
+        company.log_in("s-ann", "ann", false).await;
+        company
+            .log
+            .apply(Command::Partners(PutAccount(PutAccount { settings: vec![limit], ..PutAccount::new(ann(), 1) })));
+        let [of_account, _] = removals(&company);
+        assert!(of_account.unwrap_err().to_string().starts_with("ann is locked out here"));
+    }
+}
+
+#[tokio::test]
+async fn one_command_locks_out_an_administrator_who_is_gone() {
+    let company = Company::new();
+    let (user, _) = operator_who_has_left(&company).await;
+    company.log.apply(Command::Attributed {
+        origin: Origin { who: "ada".to_owned(), remote: String::new() },
+        credential: "password".to_owned(),
+        command: EncodedCommand::new(&SetAdministratorEnabled { name: ann(), is_enabled: false, now_ms: 1 }.into()),
+        now_ms: 1,
+    });
+    company.patch(&user, json!([{"op": "replace", "path": "active", "value": true}])).await;
+    assert!(!company.log.state().administrators.get(&ann()).unwrap().enabled);
 }

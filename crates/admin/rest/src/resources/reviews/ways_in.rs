@@ -37,7 +37,13 @@ pub(super) fn without_credential(state: &State, login: Login<'_>, now_ms: u64) -
 /// The credentials that a former administrator or delegate may still hold, and the origins on which four eyes depends.
 pub(super) fn of_other_people(state: &State, owner: &LoginName) -> Vec<String> {
     let left = grants::left_with(state, owner);
-    let left = left.iter().map(|left| format!("{} from the former administrator {}", left.credential, left.maker));
+    let left = left.iter().map(|left| {
+        let maker = left.maker.parse().ok().and_then(|name| state.administrators.get(&name));
+        let is_delegate =
+            maker.is_some_and(|row| row.enabled && row.role == flotilla_model::AdministratorRole::Delegate);
+        let title = if is_delegate { "its former manager" } else { "the former administrator" };
+        format!("{} from {title} {}", left.credential, left.maker)
+    });
     left.chain(approvals::doubts_about_login(state, owner)).collect()
 }
 

@@ -35,6 +35,37 @@ impl Scope {
         Ok(())
     }
 
+    /// A local password would take a person out of the reach of their directory or provider, and let a leaver back in.
+    pub(crate) fn require_same_source(&self, state: &State, command: &Command) -> Result<(), ApiError> {
+        if let Command::Partners(PutAccount(PutAccount { name, password: Some(new), .. })) = command
+            && self.is_of_delegate()
+            && let Some(row) = state.partners.login_row(name)
+            && row.password.directory_person().is_some()
+            && row.password != *new
+        {
+            let detail = format!("{name} comes from a directory or provider, so a delegate cannot set its password");
+            return Err(forbidden(detail).at("password"));
+        }
+        Ok(())
+    }
+
+    /// Like [`Self::require_commands`], for a waiting request whose effects are in scope. The request may also concern files, or the
+    /// credentials of an account that is assigned by name.
+    pub(crate) fn require_requested(&self, state: &State, commands: &[Command]) -> Result<(), ApiError> {
+        match commands {
+            [command @ Command::Partners(PutAccount(put))] if only_sets_password(state, put) => {
+                self.require_same_source(state, command)
+            }
+            [Command::Partners(ChangeSshAccess { account, change: SshAccessChange::RemoveKey { .. }, .. })] => {
+                self.require_removable_keys(state, account)
+            }
+            [Command::Partners(PutAccount(_) | RemoveLogin { .. })] | [_, _, ..] => {
+                self.require_commands(state, commands)
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Requires that the caller may make these changes to `state`, in this order.
     pub(crate) fn require_commands(&self, state: &State, commands: &[Command]) -> Result<(), ApiError> {
         let Some(groups) = self.groups() else { return Ok(()) };
@@ -45,6 +76,7 @@ impl Scope {
             match command {
                 Command::Partners(PutAccount(put)) => {
                     unit.check_put(put)?;
+                    self.require_same_source(stored, command)?;
                     check_new_login(stored, put)?;
                     // Later commands may concern a new account or login.
                     if state.partners.login_row(&put.name).is_none() && commands.len() > 1 {
@@ -216,6 +248,11 @@ impl Unit<'_> {
         }
         Ok(())
     }
+}
+
+fn only_sets_password(state: &State, put: &PutAccount) -> bool {
+    let keeps_limits = put.enabled.is_none() && put.quota_bytes.is_none() && put.quota_files.is_none();
+    keeps_limits && put.settings.is_empty() && state.partners.login_row(&put.name).is_some()
 }
 
 /// A new login could stand in for one that an administrator has ended. The account's own lock-out and expiry cover new logins.

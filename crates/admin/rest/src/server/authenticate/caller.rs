@@ -204,7 +204,7 @@ impl Caller {
             return reader.node.is_none_or(|node| state.members.contains(&node));
         }
         let row = AccountName::parse(&self.name).ok().and_then(|name| state.administrators.get(&name));
-        let Some(row) = row.filter(|row| row.enabled) else { return false };
+        let Some(row) = row.filter(|row| row.enabled && !row.password.is_gone()) else { return false };
         if obligations::is_held_back(state, self, row, now_ms) {
             return false;
         }

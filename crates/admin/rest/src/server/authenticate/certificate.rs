@@ -29,7 +29,7 @@ pub(super) fn by_certificate(admin: &Admin, request: &HttpRequest) -> Option<Res
     let Some((row, owner)) = owner else {
         return Some(Err(refuse("the client certificate is not registered to any administrator")));
     };
-    if !owner.enabled {
+    if !owner.enabled || owner.password.is_gone() {
         return Some(Err(refuse("the owner of the client certificate is disabled")));
     }
     if !row.is_valid_at(now_ms()) {

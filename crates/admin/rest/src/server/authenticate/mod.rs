@@ -141,7 +141,7 @@ fn bearer(admin: &Admin, token: &str, user: Option<&str>, remote: String) -> Res
     if row.has_expired(now_ms) {
         return Err(refuse(Some(row), "the token has expired"));
     }
-    if !state.administrators.get(&row.owner).is_some_and(|owner| owner.enabled) {
+    if !state.administrators.get(&row.owner).is_some_and(|owner| owner.enabled && !owner.password.is_gone()) {
         return Err(refuse(Some(row), DISABLED));
     }
     if is_token_of_leaver(&state, row) {

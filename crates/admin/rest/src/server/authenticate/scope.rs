@@ -48,7 +48,11 @@ impl Scope {
         if caller.role != AdministratorRole::Delegate {
             return Self::All;
         }
-        let Ok(name) = AccountName::parse(&caller.name) else { return Self::Accounts(DelegatedAccounts::default()) };
+        Self::of_delegate(&caller.name, state)
+    }
+
+    pub(in crate::server) fn of_delegate(name: &str, state: &State) -> Self {
+        let Ok(name) = AccountName::parse(name) else { return Self::Accounts(DelegatedAccounts::default()) };
         let groups = state.administrators.delegated_groups(&name);
         let members: BTreeSet<_> = groups.iter().flat_map(|group| state.partners.accounts_in(group)).cloned().collect();
         let all = &state.administrators.delegated_accounts(&name) | &members;

@@ -14,7 +14,7 @@ use flotilla_model::approvals::{
 use flotilla_model::migration::OpenImport;
 use flotilla_model::{AccountName, Command, NoOpenImport, RecordOperation, Rejection, State};
 
-use super::{Admin, Caller, PartnerData, now_ms};
+use super::{Admin, Caller, PartnerData, Scope, now_ms};
 use crate::backup::Permission;
 use crate::error::ApiError;
 use crate::problems::Code;
@@ -22,6 +22,7 @@ pub use guarded_keys::{EventDataKeys, GuardedCredentials, GuardedNodes};
 pub use guarded_ports::GuardedPorts;
 pub use guarded_secrets::GuardedSecretHandle;
 pub(crate) use guarded_secrets::{GuardedSecrets, SealedKind};
+pub(crate) use rules::check_requester;
 
 /// An action for which a caller asks a permit.
 pub(crate) enum StaffAction<'a> {
@@ -110,6 +111,9 @@ impl StaffAction<'_> {
             Self::Read(_) => vec![EffectKind::ReadNames.on_all()],
         };
         caller.check_effects(state, &effects)?;
+        if let Self::Change(command) = self {
+            Scope::of(caller, state).require_same_source(state, command)?;
+        }
         match self {
             _ if caller.is_in_emergency() => {}
             Self::Change(command) => flotilla_model::audit::check_room(state, caller.role, command)?,

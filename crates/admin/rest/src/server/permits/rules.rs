@@ -1,7 +1,7 @@
 //! Whether a caller has the rights that effects need.
 
-use flotilla_model::approvals::{EffectNeed, StaffEffect, judge_effects};
-use flotilla_model::{AccountName, AdministratorRole, State};
+use flotilla_model::approvals::{EffectNeed, StaffEffect, effects_of, judge_effects, requested_by_delegate};
+use flotilla_model::{AccountName, AdministratorRole, ApprovalRefusal, Rejection, State};
 
 use crate::error::ApiError;
 use crate::problems::Code;
@@ -48,6 +48,17 @@ impl Caller {
         Err(ApiError::new(Code::Forbidden, detail)
             .remedy("create a new token, or remove the certificate and add it again"))
     }
+}
+
+/// Fails for a waiting request that its delegate could no longer make. The account may have moved, or got an administrator's limit.
+pub(crate) fn check_requester(state: &State, request: u64) -> Result<(), Rejection> {
+    let Some((delegate, commands)) = requested_by_delegate(state, request) else { return Ok(()) };
+    let scope = Scope::of_delegate(delegate, state);
+    let mut effects = commands.iter().flat_map(|command| effects_of(state, command));
+    let verdict = effects.try_for_each(|effect| check_owner(&scope, &effect));
+    verdict
+        .and_then(|()| scope.require_requested(state, &commands))
+        .map_err(|_| ApprovalRefusal::Stale { request }.into())
 }
 
 /// The refusal does not name the owner of a shared folder, who belongs to another unit.
