@@ -71,6 +71,9 @@ pub(super) fn next_steps(made: &FirstNode) -> String {
     for warning in follow_up.counter_warnings.iter().chain(&follow_up.guard_warning) {
         lines.push(format!("Warning: {warning}.\n"));
     }
+    if let Some(warning) = &follow_up.clock_warning {
+        lines.push(format!("Warning: {warning}. After a correction, repeat this command with an empty folder.\n"));
+    }
     if let Some(prefix) = &follow_up.former_object_prefix {
         lines.push(format!(
             "The objects below {prefix} in the bucket belong to the original cluster. The new cluster neither reads nor deletes them.\n"

@@ -161,6 +161,7 @@ async fn the_last_surviving_node_of_three_becomes_a_new_cluster() -> Result<()> 
     assert_eq!(missing(&findings), json!([["absent", "file", "absent"], ["damaged", "file", "damaged"]]));
     assert_eq!(serde_json::from_slice::<Value>(&fs::read(attempt.new.join("recovery.json"))?)?, findings);
     assert_eq!(everything(&attempt.old)?, before);
+    assert!(attempt.new.join("original.json").exists(), "the first start asks the original again");
     finds_small_files_in_the_log(&attempt)?;
 
     attempt.start(&mut scene).await?;

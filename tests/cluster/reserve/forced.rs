@@ -43,6 +43,7 @@ async fn a_forced_promotion_names_its_losses_and_the_old_site_gives_them_back() 
     let findings = run_on(&scene, RESERVE, "reserve promote --force --yes").await?["findings"].take();
     assert_eq!(column(&findings["missing"], "path"), ["slow"]);
     assert_eq!((&findings["held_events"], &findings["suspended_schedules"]), (&json!(1), &json!(1)), "{findings}");
+    assert!(scene.cluster.nodes[RESERVE].dir.join("original.json").exists(), "the first start ends the lost period");
     start_promoted(&mut scene, RESERVE).await?;
     assert!(scene.get(RESERVE, "alice", "safe").await? == (StatusCode::OK, contents(500_000)));
     assert!(scene.get(RESERVE, "alice", "slow").await?.0.is_server_error());

@@ -92,7 +92,11 @@ async fn a_closed_site_stays_closed_until_the_reserve_confirms_a_cancellation() 
     // The removed reserve still has its answer on the disk, so it must not promise that nothing is lost.
     scene.cluster.nodes[0].kill()?;
     scene.cluster.nodes[1].kill()?;
-    is_refused(&scene, RESERVE, "reserve promote", "Has the main cluster stayed closed?").await
+    is_refused(&scene, RESERVE, "reserve promote", "Has the main cluster stayed closed?").await?;
+
+    // The original of a copy may already have been promoted.
+    std::fs::remove_file(scene.cluster.nodes[RESERVE].dir.join("raft/origin"))?;
+    is_refused(&scene, RESERVE, "reserve promote --yes", "this folder is a copy").await
 }
 
 #[tokio::test]

@@ -13,6 +13,7 @@ use crate::standard_input;
 
 const FORWARD: &str = "Everything that expires in between is deleted, and cannot be brought back. \
     Guards forget the files whose period ends in between. \
+    In an isolated copy, both happen only when the isolation ends. \
     Files that have arrived while the time was in doubt move forward with it.";
 const BACK: &str = "Files, transfers, retries and sessions with later dates move back with it, and schedules continue from then. \
     A schedule that has already run for a later time is suspended: see 'flotilla schedule list', and resume it. \

@@ -157,6 +157,7 @@ impl State {
             gate.end_cut_offs(by);
             runs.end_cut_offs(by);
             crate::recovery::redate_guards_doubt(self, by);
+            crate::recovery::measure_lost_period(self, by);
         }
     }
 }

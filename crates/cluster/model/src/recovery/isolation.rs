@@ -3,10 +3,12 @@
 //! The copy has the addresses and secrets of a cluster that may still be running. The isolation flag is a parameter outside the catalogue,
 //! so it survives restarts and reaches nodes that join. Code that creates a client for another system calls [`check_contact`] first.
 
-use super::notes::append_restore_note;
+use serde::{Deserialize, Serialize};
+
+use super::notes::{append_restore_note, read_note};
 use crate::command::Command;
 use crate::state::State;
-use crate::{ParameterChange, parameter_names};
+use crate::{NodeId, ParameterChange, parameter_names};
 
 /// The error returned instead of contacting another system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -27,6 +29,24 @@ impl State {
 /// The time of the restore, while the cluster is an isolated copy.
 pub fn isolated_since_ms(state: &State) -> Option<u64> {
     state.parameters.effective(parameter_names::ISOLATED, None).map(|row| row.changed_ms)
+}
+
+/// The nodes that may still be working with a state's files.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct OriginalMembers {
+    /// 32 hexadecimal digits.
+    pub cluster_id: String,
+    /// Each node with its cluster address.
+    pub members: Vec<(NodeId, String)>,
+}
+
+/// The state of an isolated copy stands for its original. The copy's own members are added, because its isolation may have ended since.
+pub fn original_members(state: &State) -> OriginalMembers {
+    let inherited = read_note(state, parameter_names::ORIGINAL_MEMBERS).filter(|_| state.is_isolated());
+    let cluster_id = format!("{:032x}", state.cluster().id);
+    let mut original = inherited.unwrap_or(OriginalMembers { cluster_id, members: Vec::new() });
+    original.members.extend(state.members.values().map(|member| (member.id, member.mesh_address.clone())));
+    original
 }
 
 /// Fails if the cluster is isolated, so that nodes may only contact each other.

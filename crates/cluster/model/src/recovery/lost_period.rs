@@ -10,6 +10,7 @@ use super::routine::Gap;
 use crate::command::Command;
 use crate::correction::Correction;
 use crate::ids::{EventId, TransferId};
+use crate::limits::CLOCK_TOLERANCE_MS;
 use crate::names::AccountName;
 use crate::parameter_names::{GUARDS_DOUBT, GUARDS_EARLY_EXPIRY, LOST_PERIOD, RESUMED_FETCHES};
 use crate::routes::guarded_routes;
@@ -120,6 +121,14 @@ pub(crate) fn redate_guards_doubt(state: &mut State, by: Correction) {
             by.redate(&mut doubt.left_ms);
         }
         write_note(state, GUARDS_DOUBT, &doubt);
+    }
+}
+
+/// A host whose clock is behind the state records an empty lost period. The correction that follows reveals its length.
+pub(crate) fn measure_lost_period(state: &mut State, by: Correction) {
+    let Some(period) = lost_period(state).filter(|period| period.continued_ms <= period.left_ms) else { return };
+    if by.is_forward() && by.true_dates().start().abs_diff(period.continued_ms) <= CLOCK_TOLERANCE_MS {
+        extend_lost_period(state, by.to_ms);
     }
 }
 

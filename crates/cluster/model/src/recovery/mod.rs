@@ -50,7 +50,7 @@ pub use estimated_names::has_estimated_number;
 pub use fetches::{LostFetches, UNFETCHED_MAX, is_first_fetch, lost_fetches};
 pub(crate) use fetches::{resume_fetch, take_fetch_doubt};
 pub use former_cluster::{former_cluster_of, lineage};
-pub use isolation::{Isolated, check_contact, end_of_isolation, isolated_since_ms};
+pub use isolation::{Isolated, OriginalMembers, check_contact, end_of_isolation, isolated_since_ms, original_members};
 pub(crate) use late_changes::expire_staged_contents;
 pub(crate) use late_changes::unstage;
 pub(crate) use late_files::LateRun;
@@ -63,7 +63,7 @@ pub use lost_period::{
     GuardsDoubt, doubted_senders, extend_lost_period, guards_doubt, last_skipped_transfer, trust_guards,
 };
 pub(crate) use lost_period::{
-    LostPeriod, lost_memory, lost_memory_of, lost_period, redate_guards_doubt, renew_guards_doubt,
+    LostPeriod, lost_memory, lost_memory_of, lost_period, measure_lost_period, redate_guards_doubt, renew_guards_doubt,
 };
 pub use numbers::{choose_counter_gap, estimate_counter_gap, highest_counter, usual_counter_gap};
 pub(crate) use pending_steps::doubt_other_steps;

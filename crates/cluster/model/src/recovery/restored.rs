@@ -3,6 +3,8 @@
 //! This happens once, before the new cluster has a log, and never through a command. The original cluster may still be running, so
 //! the new one keeps none of its members and none of its objects.
 
+use super::isolation::original_members;
+use super::notes::write_note;
 use super::report::Way;
 use super::routine::{Gap, Waivers, audit_recovery, continue_from_the_past};
 use crate::command::Command;
@@ -36,6 +38,10 @@ impl State {
     /// Turns this into the state of a new single-member cluster, and returns the member's id.
     pub fn settle(&mut self, home: &NewHome) -> Result<NodeId, Rejection> {
         let way = if home.is_stopped { Way::IsolatedCopy } else { home.way };
+        if home.is_stopped {
+            let original = original_members(self);
+            write_note(self, parameter_names::ORIGINAL_MEMBERS, &original);
+        }
         self.members.forget_reserves();
         continue_from_the_past(self, &Gap { way, waivers: home.waivers, now_ms: home.now_ms }, |state| {
             take_over(state, home)

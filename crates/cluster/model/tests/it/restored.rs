@@ -178,6 +178,25 @@ fn a_stopped_copy_admits_no_node_of_an_earlier_release() {
 }
 
 #[test]
+fn a_copy_of_a_copy_knows_the_first_original_until_its_isolation_ends() {
+    const GOLDEN: &str = r#"{"cluster_id":"0000000000000000000000000000002a","members":[[1,"n42:1"],[2,"n43:1"]]}"#;
+    let mut state = State::default();
+    let create = CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: CREATED_MS };
+    state.apply(&Command::Members(create)).unwrap();
+    for (cluster_id, is_stopped) in [(42, false), (43, true), (44, true)] {
+        let mesh_address = format!("n{cluster_id}:1");
+        let mut home = NewHome { cluster_id, is_stopped, mesh_address, ..home(false) };
+        home.authority.fingerprint = format!("{cluster_id:064x}");
+        state.settle(&home).unwrap();
+    }
+    assert_eq!(state.parameters.effective("Cluster.originalMembers", None).unwrap().value, GOLDEN);
+    assert_eq!(recovery::original_members(&state).members.len(), 3);
+
+    state.apply(&recovery::end_of_isolation(&state, "ada", state.clock_ms()).unwrap()).unwrap();
+    assert_eq!(recovery::original_members(&state).members, [(NodeId(3), "n44:1".to_owned())]);
+}
+
+#[test]
 fn a_stopped_copy_stays_isolated_until_a_command_or_another_restore() {
     let mut state = at_work();
     assert_eq!((recovery::check_contact(&state), recovery::end_of_isolation(&state, "ada", 1)), (Ok(()), None));

@@ -64,6 +64,11 @@ pub enum PromoteError {
     )]
     CopyOfReserve { address: String },
     #[error(
+        "this folder is a copy, and its original may already have been promoted and have delivered files: stop the old cluster and add \
+         --force, which holds them; only if the original has not been used since the copy was made, create the file raft/moved instead"
+    )]
+    CopiedFolder,
+    #[error(
         "the node at {address} is running, but does not recognise this reserve: the old cluster may have changed its cluster secret, and \
          may have a primary; stop that node first"
     )]

@@ -1,4 +1,4 @@
-//! A promotion moves the cluster's time to this host's clock, and what expires in between is gone for good.
+//! A promotion or a restore moves the cluster's time to this host's clock, and what expires in between is gone for good.
 
 use std::path::Path;
 
@@ -16,21 +16,27 @@ pub(super) fn check(
     now_ms: u64,
     progress_file: &Path,
 ) -> Result<Option<String>, PromoteError> {
-    let is_ahead = |at_ms: u64| at_ms.saturating_sub(state.clock_ms()) > jump_max_ms(state);
-    if !is_ahead(now_ms) {
-        return Ok(None);
+    if is_ahead(state, now_ms) && contact_ms.is_some_and(|at_ms| is_ahead(state, at_ms)) {
+        return Err(PromoteError::ClockAhead { times: times(state, now_ms), progress_file: progress_file.to_owned() });
     }
-    let times = format!(
+    Ok(warning(state, now_ms))
+}
+
+pub(in crate::setup) fn warning(state: &State, now_ms: u64) -> Option<String> {
+    let advice = "if the clock is wrong, correct it FIRST, because the files and the guards' memory that expire in between are deleted";
+    is_ahead(state, now_ms).then(|| format!("{}: {advice}", times(state, now_ms)))
+}
+
+fn is_ahead(state: &State, at_ms: u64) -> bool {
+    at_ms.saturating_sub(state.clock_ms()) > jump_max_ms(state)
+}
+
+fn times(state: &State, now_ms: u64) -> String {
+    format!(
         "this host's clock shows {:.0}, but the cluster's time is {:.0}",
         from_ms(now_ms),
         from_ms(state.clock_ms())
-    );
-    if contact_ms.is_some_and(is_ahead) {
-        return Err(PromoteError::ClockAhead { times, progress_file: progress_file.to_owned() });
-    }
-    Ok(Some(format!(
-        "{times}: if the clock is wrong, correct it FIRST, because the files and the guards' memory that expire in between are deleted"
-    )))
+    )
 }
 
 #[cfg(test)]

@@ -17,7 +17,7 @@
 
 mod error;
 mod findings;
-mod host_clock;
+pub(super) mod host_clock;
 mod late_files;
 mod rehearsal;
 mod reserve_data;
@@ -31,7 +31,7 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use flotilla_config::NodeConfig;
-use flotilla_consensus::{PeerAddress, replay};
+use flotilla_consensus::{PeerAddress, is_original, replay};
 use flotilla_files::{BlobDigest, BlobStore, BlobStoreConfig, StoreError};
 use flotilla_model::{BlobId, Promotion};
 use futures::{StreamExt, TryStreamExt, stream};
@@ -41,6 +41,7 @@ use tokio::runtime::Handle;
 use self::reserve_data::{PromotedState, ReserveData, ReserveFolder};
 use crate::data_dir::{DataDir, DataDirError, Identity};
 use crate::setup::SafeguardOptions;
+use crate::setup::restore::OriginalCluster;
 
 pub use error::PromoteError;
 pub use findings::PromotionFindings;
@@ -107,6 +108,9 @@ pub async fn prepare_promotion(options: PromoteOptions, is_forced: bool) -> Resu
     let data = blocking(move |runtime| read_stopped(options, &runtime)).await?;
     let old_nodes = data.check_allowed(is_forced).await?;
     blocking(move |_| {
+        if !is_forced && !is_original(&data.folder.dir.raft()) {
+            return Err(PromoteError::CopiedFolder);
+        }
         let full_disk = room::check(&data)?;
         let contact_ms = data.folder.progress.as_ref().and_then(|progress| progress.host_ms);
         let progress_file = data.folder.dir.reserve_progress();
@@ -172,6 +176,9 @@ impl PromotionPlan {
         dir.write_versioned(&dir.promotion_file(), REPORT_VERSION, &report)?;
         let identity = Identity { cluster_id: promotion.cluster.clone(), seeds: Vec::new(), ..identity.clone() };
         switch::decide(dir, &identity)?;
+        if findings.is_forced {
+            OriginalCluster::of_promotion(&data.replayed.state).leave_note(dir)?;
+        }
         finish_promotion(dir)?;
         Ok((promotion, findings))
     }

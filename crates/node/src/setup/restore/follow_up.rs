@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use super::RestoreOptions;
 use super::counter_note::CounterNote;
+use crate::setup::promote::host_clock;
 
 /// A `{counter}` that was advanced past any numbers that the original cluster may have used.
 #[derive(Clone, Debug, Serialize)]
@@ -30,6 +31,9 @@ pub struct FollowUp {
     /// Set if guarded files are held, because the memory of `guard` steps lacks the later ones.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub guard_warning: Option<String>,
+    /// Set if the host's clock is far ahead of the state. Nothing expires in an isolated copy, so it has no such warning.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub clock_warning: Option<String>,
     /// Edges that serve the new cluster only after `edge take-over`.
     pub edges: Vec<String>,
     /// The folder of the original cluster's objects in its buckets, if it had any.
@@ -58,6 +62,7 @@ impl FollowUp {
             counters,
             counter_warnings,
             guard_warning: None,
+            clock_warning: host_clock::warning(state, now_ms).filter(|_| !options.is_stopped),
             edges: edges.map(|(name, _)| name.to_string()).collect(),
             former_object_prefix: (!state.contents.objects().is_empty())
                 .then(|| format!("{:032x}/", state.cluster().id)),

@@ -222,10 +222,7 @@ pub(super) fn settle(
         node: None,
         added_ms: now_ms(),
     };
-    // `recover` has already asked the original, unless it makes an isolated copy.
-    if inheritance.way == Way::Restore || options.is_stopped {
-        OriginalCluster::of_restore(&inheritance.state, options).leave_note(dir)?;
-    }
+    OriginalCluster::of_restore(&inheritance.state, options).leave_note(dir)?;
     let SettledState { node, mut follow_up, report, note } = inheritance.settle_state(options, trusted)?;
     let Inheritance { state, log_index, secrets, .. } = inheritance;
     let alias = alias_in_force(&state, node, TlsPort::Cluster);

@@ -61,7 +61,7 @@ pub(crate) enum WorkingOriginal {
 #[derive(Debug, thiserror::Error)]
 #[error(
     "the original cluster has worked since this restore, so --run-pending-steps could deliver files twice: \
-     restore again into an empty folder, without that option"
+     restore or recover again into an empty folder, without that option"
 )]
 pub(crate) struct WaiverDisproved;
 
@@ -71,9 +71,9 @@ fn note_file(dir: &DataDir) -> PathBuf {
 
 impl OriginalCluster {
     pub(in crate::setup) fn of(state: &State) -> Self {
-        let members = state.members.values().map(|member| (member.id, member.mesh_address.clone())).collect();
+        let recovery::OriginalMembers { cluster_id, members } = recovery::original_members(state);
         Self {
-            cluster_id: format!("{:032x}", state.cluster().id),
+            cluster_id,
             members,
             restored_ms: Some(now_ms()),
             runs_pending_steps: false,
@@ -85,6 +85,11 @@ impl OriginalCluster {
     pub(super) fn of_restore(state: &State, options: &RestoreOptions) -> Self {
         let runs_pending_steps = options.safeguards.waivers.runs_pending_steps;
         Self { runs_pending_steps, is_for_isolated_copy: options.is_stopped, ..Self::of(state) }
+    }
+
+    /// A promoted node asks nobody, because it has to run for its notices to stop the old cluster.
+    pub(in crate::setup) fn of_promotion(state: &State) -> Self {
+        Self { members: Vec::new(), ..Self::of(state) }
     }
 
     /// Finds a member that has a primary or knows of a promoted reserve, or else an unknown node at a member's address. `dir` may have
@@ -120,7 +125,7 @@ impl OriginalCluster {
         unrecognised
     }
 
-    pub(super) fn leave_note(&self, dir: &DataDir) -> Result<(), DataDirError> {
+    pub(in crate::setup) fn leave_note(&self, dir: &DataDir) -> Result<(), DataDirError> {
         dir.write_versioned(&note_file(dir), FORMAT_VERSION, self)
     }
 

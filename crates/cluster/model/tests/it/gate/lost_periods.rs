@@ -211,6 +211,21 @@ fn the_lost_period_of_a_restore_can_be_extended_without_moving_the_time() {
 }
 
 #[test]
+fn the_lost_period_of_a_host_whose_clock_was_behind_lasts_until_the_correction() {
+    for was_behind in [false, true] {
+        let mut state = cluster(guarded_with(send()));
+        passes(&mut state, 2 * DAY_MS);
+        let now_ms = if was_behind { state.clock_ms() - DAY_MS } else { state.clock_ms() + DAY_MS };
+        state.settle(&NewHome { now_ms, ..home(false) }).unwrap();
+
+        let true_ms = state.clock_ms() + 40 * DAY_MS;
+        let doubt = Command::SetClockDoubt { doubt: Some(ClockDoubt::Behind), now_ms: state.clock_ms() };
+        apply(&mut state, [doubt, Command::SetClockDoubt { doubt: None, now_ms: true_ms }]);
+        assert_eq!(recovery::guards_doubt(&state).map(|doubt| doubt.continued_ms), was_behind.then_some(true_ms));
+    }
+}
+
+#[test]
 fn a_late_first_fetch_passes_only_files_that_are_much_newer_than_the_recovery() {
     for (day, may_pass) in [(None, false), (Some(1), false), (Some(39), true)] {
         let mut state = cluster(vec![step(ActionKind::Fetch, r#""deletes":false"#)]);
