@@ -12,6 +12,8 @@ use crate::wanted::{Function, Wanted};
 
 const TOTAL_WORDS: &str = "total totals subtotal sum summe summen gesamt gesamtsumme gesamtbetrag zwischensumme endsumme insgesamt \
     totaux somme totale totali totales totaal totalt suma summa soma razem celkem összesen yhteensä toplam итого всего 合計 合计";
+/// The labels of a last record, whose counts and hash totals look like the details of a payment.
+const TRAILER_WORDS: &str = "trailer footer";
 const QUALIFIERS: &str = "grand sub sous général general generale amount montant rows entries transactions payments";
 /// The labels of balances, and of totals that cover only one side of an account.
 const BALANCES: [&str; 26] = [
@@ -226,7 +228,10 @@ impl<'a> TotalRows<'a> {
         }
         // Two equal payments are common, so the second one is no sign of a total.
         let is_striking = adds_up && self.repeats_sum(texts) && (self.entries > 1 || starts_empty);
-        let is_suspect = |label: &str| (adds_up && is_label(TOTAL_WORDS, label)) || (is_striking && is_summary(label));
+        let is_suspect = |label: &str| {
+            (adds_up && (is_label(TOTAL_WORDS, label) || is_label(TRAILER_WORDS, label)))
+                || (is_striking && is_summary(label))
+        };
         let has_hint = || is_last || is_sparse || labels.iter().any(|label| is_summary(label));
         match labels[..] {
             [label] if is_label(BALANCE_WORDS, label) || (is_sparse && is_summary(label)) => RowRole::Unclear,

@@ -80,3 +80,11 @@ fn decimals_are_exact() {
     check(CSV, "", "a=sum(1)", "9007199254740992.01\n0.01\n1\n", "9007199254740993.02");
     check(CSV, "", "a=1|decimals:3", "-5", "-0.005");
 }
+
+#[test]
+fn an_empty_last_column_does_not_hide_a_shifted_row() {
+    let shifted = "the row has more columns than the header; a field with a delimiter needs quotes";
+    check(CSV, "", "a=sum(b)", "a,b,c\nx,1,234.50,\ny,10.00,\n", &format!("! line 2: {shifted}"));
+    check(CSV, "", "a=sum(b)", "a,b,c\ny,10.00,\nx,1,234.50,\n", &format!("! line 3: {shifted}"));
+    check(CSV, "", "a=sum(b)", "a,b\nx,1,\ny,4,\nTotal,5\n", "5");
+}
