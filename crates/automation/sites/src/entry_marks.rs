@@ -7,7 +7,7 @@ use crate::names::check_path;
 use crate::{RemoteFile, Session};
 
 /// Recycle bins, snapshots and the files of desktops, in lower case. An appliance shows them over every protocol.
-const SYSTEM_NAMES: [&str; 25] = [
+const SYSTEM_NAMES: [&str; 26] = [
     "#recycle",
     "#snapshot",
     "$recycle.bin",
@@ -21,6 +21,7 @@ const SYSTEM_NAMES: [&str; 25] = [
     ".snapshots",
     ".spotlight-v100",
     ".streams",
+    ".stversions",
     ".trash",
     ".trashes",
     ".zfs",

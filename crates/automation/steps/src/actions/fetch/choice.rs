@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flotilla_model::{TemporaryNames, matches_pattern};
+use flotilla_clock::now_ms;
+use flotilla_model::{RemoteFate, TemporaryNames, matches_pattern};
 use flotilla_routes::{FetchStep, Marker, matches_any};
 use flotilla_sites::{EntryMark, Listing, RemoteFile, SiteError, readable};
 
@@ -14,6 +15,10 @@ const POSSIBLY_UNREADABLE: &str =
     "listed as empty, as an unreadable folder can be without MLSD; if you expect files, ask the partner";
 const POSSIBLY_LINKED: &str =
     "another folder lists the same name, size and time; if one is a link, add it to `exclude`";
+const STALE_MARKER: &str =
+    "its marker is older, and belongs to an earlier file: the partner must write the marker again";
+/// A file that has waited this long for a new marker needs an operator.
+const MARKER_WAIT_MS: u64 = 3_600_000;
 
 /// A file to download, or one that is already stored and still has to be deleted or moved at the site.
 #[derive(Clone)]
@@ -37,6 +42,12 @@ pub(super) struct Choice<'a> {
 
 fn split(path: &str) -> (&str, &str) {
     path.split_at(path.rfind('/').map_or(0, |slash| slash + 1))
+}
+
+/// The file's time, if the server shows that it was written after its marker.
+fn time_after_marker(file: &RemoteFile, marker: &RemoteFile) -> Option<u64> {
+    let marked_ms = marker.modified_ms?;
+    file.modified_ms.filter(|written_ms| *written_ms > marked_ms)
 }
 
 pub(super) fn is_excluded(patterns: &[String], path: &str) -> bool {
@@ -83,6 +94,17 @@ impl Choice<'_> {
         !is_archived && (is_folder || (matches_any(&self.names, &name) && !is_marker))
     }
 
+    fn marker_of(&self, path: &str) -> Option<String> {
+        let (folder, name) = split(path);
+        self.step.marker.as_deref().map(|pattern| format!("{folder}{}", Marker(pattern).of(name)))
+    }
+
+    /// The markers that have released a file which is still listed, in that version or another.
+    fn used_markers(&self, listing: &Listing) -> BTreeSet<String> {
+        let is_left = |path: &str| self.known.row(path).is_some_and(|row| row.fate != RemoteFate::Deleted);
+        listing.files.iter().filter_map(|file| self.marker_of(&file.path).filter(|_| is_left(&file.path))).collect()
+    }
+
     /// Returns the files oldest first, and adds the skipped ones to the tally.
     pub(super) fn among(&self, listing: &Listing, tally: &mut Tally) -> Vec<Chosen> {
         self.name_ignored(listing, tally);
@@ -110,19 +132,29 @@ impl Choice<'_> {
             tally.note(folder, "it differs from the folder in `move_to` only in case");
         }
         let mut chosen = Vec::new();
+        let used_markers = self.used_markers(listing);
         let disposes = self.step.deletes || self.step.move_to.is_some();
         for file in listing.files.iter().filter(|file| self.is_wanted(&file.path, false)) {
             if self.reason_to_ignore(listing, &file.path).is_some() {
                 continue;
             }
-            let (folder, name) = split(&file.path);
+            let name = split(&file.path).1;
             let is_stored = self.known.stored(file).is_some();
-            let marker = self.step.marker.as_deref().map(|pattern| format!("{folder}{}", Marker(pattern).of(name)));
+            let marker = self.marker_of(&file.path);
             let present = marker.clone().filter(|marker| listing.find(marker).is_some());
             if self.temporary.contain(name) {
                 tally.note(&file.path, "a temporary name");
             } else if marker.is_some() && present.is_none() && !is_stored {
                 tally.note(&file.path, "its marker is not there yet");
+            } else if !is_stored
+                && let Some(used) = present.as_ref().filter(|marker| used_markers.contains(*marker))
+                && let Some(written_ms) = listing.find(used).and_then(|marker| time_after_marker(file, marker))
+            {
+                if now_ms().saturating_sub(written_ms) < MARKER_WAIT_MS {
+                    tally.note(&file.path, STALE_MARKER);
+                } else {
+                    tally.fail(&file.path, STALE_MARKER, false);
+                }
             } else if disposes || !is_stored {
                 // Empty files of one name are common in separate folders.
                 if !is_stored && file.length > 0 && listing.possibly_linked.contains(&file.path) {

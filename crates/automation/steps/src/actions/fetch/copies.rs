@@ -36,6 +36,12 @@ fn differ_by_date(one: &str, other: &str) -> bool {
     one != other && shape(one) == shape(other) && parts.all(|(left, right)| left == right || is_date(left))
 }
 
+/// A bin may give a file the time of its deletion, as Samba's does with `recycle:touch_mtime`. A later file is the partner's own.
+fn may_date_from_move(modified_ms: Option<u64>, left_ms: u64) -> bool {
+    const CLOCK_DIFFERENCE_MS_MAX: u64 = 3_600_000;
+    modified_ms.is_none_or(|at_ms| at_ms <= left_ms + CLOCK_DIFFERENCE_MS_MAX)
+}
+
 impl Fetching<'_> {
     pub(super) async fn set_mark(&self, name: Sha256, value: Sha256) -> Result<(), StepFailure> {
         if self.known.mark(name) == Some(value) || !self.run.state().formats().has(Feature::OutsideServers) {
@@ -53,7 +59,7 @@ impl Fetching<'_> {
         }
     }
 
-    /// Whether a file with the same name, version and contents was fetched from another folder, and has left that folder.
+    /// Whether a file with the same name and contents was fetched from another folder, and has left that folder.
     pub(super) async fn is_moved_copy(&self, download: &Downloaded<'_>) -> Result<bool, StepFailure> {
         if download.stored.length == 0 || matches!(download.after, After::Gone) {
             return Ok(false);
@@ -63,9 +69,11 @@ impl Fetching<'_> {
         if self.known.mark(copy_mark(download)) == Some(download.stored.sha256) {
             return Ok(true);
         }
-        let Some(twins) = self.known.paths_with(version, download.stored.sha256) else { return Ok(false) };
+        let Some(twins) = self.known.paths_with(download.stored.sha256) else { return Ok(false) };
         // The partner provides this file in several folders.
-        if twins.contains(&hash(path)) {
+        let is_known_here = twins.contains(&hash(path));
+        let has_version = |path: &str| self.known.row(path).is_some_and(|row| row.version == version);
+        if is_known_here && has_version(path) {
             return Ok(false);
         }
         let (parent, name) = path.rsplit_once('/').unwrap_or(("", path.as_str()));
@@ -75,7 +83,17 @@ impl Fetching<'_> {
             let origin = if folder.is_empty() { name.to_owned() } else { format!("{folder}/{name}") };
             // A deletion puts no file into another day's folder, but the partner may carry an undeleted one over.
             let is_daily = || self.known.was_deleted(&origin) && differ_by_date(folder, parent);
-            twins.contains(&hash(&origin)) && self.had_left(&origin) && !is_daily()
+            let is_touched = || {
+                !is_known_here
+                    && !differ_by_date(folder, parent)
+                    && self
+                        .latest_row(&origin)
+                        .is_some_and(|row| may_date_from_move(download.file.modified_ms, row.since_ms))
+            };
+            twins.contains(&hash(&origin))
+                && self.had_left(&origin)
+                && !is_daily()
+                && (has_version(&origin) || is_touched())
         });
         if is_copy {
             self.mark_copy(download).await?;
@@ -114,7 +132,13 @@ impl Fetching<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::differ_by_date;
+    use super::{differ_by_date, may_date_from_move};
+
+    #[test]
+    fn a_file_that_was_written_long_after_a_deletion_is_no_copy_in_a_bin() {
+        assert!(may_date_from_move(Some(61_000), 1000));
+        assert!(!may_date_from_move(Some(7_200_000), 1000));
+    }
 
     #[test]
     fn the_folder_of_another_day_is_no_recycle_bin() {

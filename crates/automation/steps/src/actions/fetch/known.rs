@@ -108,8 +108,8 @@ pub(super) struct FetchedFiles {
     table: FetchedTable,
     /// Each row of the step's folder with its source, keyed by the hash of the path.
     rows: BTreeMap<Sha256, (Sha256, FetchedFile)>,
-    /// The keys of `rows`, by version and checksum.
-    by_contents: BTreeMap<(Sha256, Sha256), BTreeSet<Sha256>>,
+    /// The keys of `rows`, by checksum.
+    by_contents: BTreeMap<Sha256, BTreeSet<Sha256>>,
 }
 
 impl FetchedFiles {
@@ -121,7 +121,7 @@ impl FetchedFiles {
         let mut by_contents: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
         for (name, (_, row)) in &rows {
             if let Some(checksum) = row.checksum.filter(|_| sources.is_recursive) {
-                by_contents.entry((row.version, checksum)).or_default().insert(*name);
+                by_contents.entry(checksum).or_default().insert(*name);
             }
         }
         Self { sources, table, rows, by_contents }
@@ -136,9 +136,9 @@ impl FetchedFiles {
         self.table.get(&(self.sources.of_marks(), name)).map(|row| row.version)
     }
 
-    /// For a recursive step, the hashes of the paths from which such a file was fetched.
-    pub(super) fn paths_with(&self, version: Sha256, checksum: Sha256) -> Option<&BTreeSet<Sha256>> {
-        self.by_contents.get(&(version, checksum))
+    /// For a recursive step, the hashes of the paths from which these contents were fetched.
+    pub(super) fn paths_with(&self, checksum: Sha256) -> Option<&BTreeSet<Sha256>> {
+        self.by_contents.get(&checksum)
     }
 
     /// The row of a file that is already stored, as far as its name, size and time show.
