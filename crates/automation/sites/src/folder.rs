@@ -169,7 +169,7 @@ impl SiteProtocol for NodeFolder {
             self.at(folder, |parent, name| {
                 let folder = descend(parent, name)?;
                 let mut entries = FolderEntries::default();
-                entries.hard_links.insert(".".to_owned(), ownership(&fs::fstat(&folder)?));
+                entries.ownerships.insert(".".to_owned(), ownership(&fs::fstat(&folder)?));
                 for (count, entry) in Dir::read_from(&folder)?.enumerate() {
                     if let Err(error) = check_count(count) {
                         return Ok(Err(error));
@@ -180,14 +180,15 @@ impl SiteProtocol for NodeFolder {
                         Err(Errno::NOENT) => continue,
                         Err(error) => format!("the node cannot examine it: {error}"),
                         Ok(stat) if FileType::from_raw_mode(stat.st_mode).is_dir() => {
+                            entries.ownerships.insert(name.clone(), ownership(&stat));
                             entries.folders.push(name);
                             continue;
                         }
                         Ok(stat) => match describe(&name, &stat) {
                             Some(file) => {
-                                entries
-                                    .hard_links
-                                    .extend((stat.st_nlink > 1).then(|| (name.clone(), ownership(&stat))));
+                                let mut owned = ownership(&stat);
+                                owned.is_hard_link = stat.st_nlink > 1;
+                                entries.ownerships.insert(name, owned);
                                 entries.files.push(file);
                                 continue;
                             }

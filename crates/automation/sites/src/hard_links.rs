@@ -1,8 +1,11 @@
-//! Tells the hard links of backups and snapshots from those that would give a partner another user's file.
+//! Tells the hard links of backups and snapshots from those that would give a partner another user's file, and finds the
+//! entries that the old server keeps from the partner.
 
 const NAME_CHARACTERS_MAX: usize = 64;
 const GROUP_READS: u32 = 0o040;
 const OTHERS_READ: u32 = 0o004;
+const GROUP_RIGHTS: u32 = 0o070;
+const OTHERS_RIGHTS: u32 = 0o007;
 const NON_OWNERS_WRITE: u32 = 0o022;
 
 /// The owner, group and Unix mode of a file or a folder.
@@ -11,27 +14,52 @@ pub struct FileOwnership {
     owner: String,
     group: String,
     mode: u32,
+    pub(crate) is_hard_link: bool,
+}
+
+fn is_root(name: &str) -> bool {
+    matches!(name, "root" | "0")
 }
 
 impl FileOwnership {
+    /// The reason for which a [private](Self::is_private_in) entry is left out.
+    pub const PRIVATE: &str = "its owner and mode keep it from the partner; change them, or exclude it";
+
     pub fn new(user_id: u32, group_id: u32, mode: u32) -> Self {
-        Self { owner: user_id.to_string(), group: group_id.to_string(), mode }
+        Self { owner: user_id.to_string(), group: group_id.to_string(), mode, is_hard_link: false }
     }
 
-    /// Reads a line of `ls -l`, if it describes the listed folder or a file with several names. SFTP's attributes lack that number.
+    /// Reads a line of `ls -l`, if it describes the listed folder, an entry that may be private, or a file with several names.
+    /// SFTP's attributes lack that number.
     pub(crate) fn of_line(line: &[u8]) -> Option<Box<Self>> {
         let text = String::from_utf8_lossy(line);
         let mut columns = text.split_whitespace();
         let rights = columns.next()?;
         let names: u64 = columns.next()?.parse().ok()?;
-        let is_wanted = (rights.starts_with('-') && names > 1) || (rights.starts_with('d') && text.ends_with(" ."));
+        let is_hard_link = rights.starts_with('-') && names > 1;
+        let may_be_private = rights.starts_with(['-', 'd']) && rights.get(7..10) == Some("---");
+        let is_wanted = is_hard_link || may_be_private || (rights.starts_with('d') && text.ends_with(" ."));
         if !is_wanted {
             return None;
         }
         let mode = rights.bytes().skip(1).take(9).fold(0, |mode, right| (mode << 1) | u32::from(right != b'-'));
         let owner = columns.next()?.chars().take(NAME_CHARACTERS_MAX).collect();
         let group = columns.next()?.chars().take(NAME_CHARACTERS_MAX).collect();
-        Some(Box::new(Self { owner, group, mode }))
+        Some(Box::new(Self { owner, group, mode, is_hard_link }))
+    }
+
+    fn admits_only_root(&self) -> bool {
+        is_root(&self.owner)
+            && (self.mode & OTHERS_RIGHTS) == 0
+            && (is_root(&self.group) || (self.mode & GROUP_RIGHTS) == 0)
+    }
+
+    /// Whether this entry is closed to the partner who uses the folder. The partner's user is unknown, and may be any owner who could
+    /// have made the entry, except root. If the folder too admits only root, the server does not rely on modes.
+    pub fn is_private_in(&self, folder: &Self) -> bool {
+        let is_foreign = self.owner != folder.owner && !is_root(&folder.owner) && (folder.mode & NON_OWNERS_WRITE) == 0;
+        (is_foreign && (self.mode & (GROUP_RIGHTS | OTHERS_RIGHTS)) == 0)
+            || (self.admits_only_root() && !folder.admits_only_root())
     }
 
     /// Whether the users of the folder can read this file themselves, so that a link to it gains them nothing.
@@ -61,6 +89,37 @@ mod tests {
         ] {
             assert_eq!(of(file, "a").unwrap().is_readable_in(of(folder, ".").as_deref()), is_readable, "{file}");
         }
-        assert_eq!(of("-rw------- 1 bob bob", "a"), None);
+        assert_eq!(of("-rw-r--r-- 1 bob bob", "a"), None);
+    }
+
+    #[test]
+    fn entries_that_cannot_be_the_partners_are_left_out() {
+        for (entry, folder, is_private) in [
+            ("-rw------- 1 root root", "drwx------ 2 ann ann", true),
+            ("drwxr-x--- 2 0 0", "drwxr-xr-x 2 0 0", true),
+            ("-rw------- 1 bob bob", "drwxr-xr-x 2 ann ann", true),
+            ("-rw-r----- 1 root ann", "drwx------ 2 ann ann", false),
+            ("-rw------- 1 ann ann", "drwxrwx--- 2 erp ann", false),
+            ("drwx------ 2 ann ann", "drwxr-xr-x 2 root root", false),
+            ("-rw------- 1 root root", "drwx------ 2 root root", false),
+        ] {
+            let mut entries = crate::protocol::FolderEntries::default();
+            for (start, name) in [(entry, "a"), (folder, ".")] {
+                let ownership = FileOwnership::of_line(format!("{start} 7 Mar 3 12:00 {name}").as_bytes());
+                entries.ownerships.insert(name.to_owned(), *ownership.unwrap());
+            }
+            if entry.starts_with('d') {
+                entries.folders.push("a".to_owned());
+            } else {
+                entries.files.push(crate::RemoteFile {
+                    path: "a".to_owned(),
+                    length: 7,
+                    modified_ms: None,
+                    version: String::new(),
+                });
+            }
+            entries.leave_out_foreign();
+            assert_eq!((entries.unusable.len(), entries.count()), (usize::from(is_private), 1), "{entry} in {folder}");
+        }
     }
 }

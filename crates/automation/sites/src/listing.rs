@@ -229,7 +229,7 @@ impl Session {
                 match answer {
                     Ok(mut entries) => {
                         if self.partner_home.is_some() {
-                            entries.leave_out_links();
+                            entries.leave_out_foreign();
                         }
                         seen += entries.count();
                         check_count(seen)?;
@@ -274,9 +274,9 @@ impl Session {
         if self.is_ftp_tree() {
             let shown = self.link().await?.protocol().links_and_folders(folder).await?;
             entries.links.extend(shown.links);
-            entries.hard_links.extend(shown.hard_links);
+            entries.ownerships.extend(shown.ownerships);
         }
-        entries.leave_out_links();
+        entries.leave_out_foreign();
         listing.folders = listing.add(folder, entries, true);
         listing.files.iter_mut().for_each(|file| self.drop_ignored_time(file));
         listing.sort();

@@ -29,8 +29,8 @@ pub(crate) struct FolderEntries {
     pub unusable: Vec<(String, bool, String)>,
     /// The names that the server has listed as links, including those in `files`.
     pub links: Vec<String>,
-    /// The ownership of each file with several names, and under `.` that of the folder.
-    pub hard_links: std::collections::BTreeMap<String, crate::FileOwnership>,
+    /// The ownership of at least the private entries and the files with several names, and under `.` that of the folder.
+    pub ownerships: std::collections::BTreeMap<String, crate::FileOwnership>,
     /// The names that the server describes as something other than a finished file or a plain folder.
     pub marks: Vec<(String, EntryMark)>,
     /// The listing is empty, and the server might list an unreadable folder in the same way.

@@ -2,24 +2,32 @@
 
 use std::collections::BTreeSet;
 
-use crate::Session;
 use crate::error::{Result, SiteError, found};
 use crate::protocol::FolderEntries;
+use crate::{FileOwnership, Session};
 
 impl FolderEntries {
     /// The symbolic links, and the hard links to files that the folder's users cannot read.
     fn refused_links(&self) -> BTreeSet<String> {
-        let folder = self.hard_links.get(".");
-        let foreign = self.hard_links.iter().filter(|(name, file)| *name != "." && !file.is_readable_in(folder));
+        let folder = self.ownerships.get(".");
+        let foreign = self.ownerships.iter().filter(|(_, file)| file.is_hard_link && !file.is_readable_in(folder));
         foreign.map(|(name, _)| name).chain(&self.links).cloned().collect()
     }
 
-    /// Links to folders are unusable already.
-    pub(crate) fn leave_out_links(&mut self) {
+    /// Leaves out links and private entries. Links to folders are unusable already.
+    pub(crate) fn leave_out_foreign(&mut self) {
         let links = self.refused_links();
         let linked = self.files.extract_if(.., |file| links.contains(&file.path));
         let why = "it is a link, which is not followed; replace a symbolic or hard link with a copy";
         self.unusable.extend(linked.map(|file| (file.path, false, why.to_owned())));
+
+        let Some(folder) = self.ownerships.get(".") else { return };
+        let is_private =
+            |name: &str| name != ".." && self.ownerships.get(name).is_some_and(|one| one.is_private_in(folder));
+        let files = self.files.extract_if(.., |file| is_private(&file.path)).map(|file| (file.path, false));
+        let folders = self.folders.extract_if(.., |name| is_private(name)).map(|name| (name, true));
+        self.unusable
+            .extend(files.chain(folders).map(|(name, is_folder)| (name, is_folder, FileOwnership::PRIVATE.to_owned())));
     }
 }
 
@@ -66,7 +74,7 @@ impl Session {
         let (folder, name) = path.rsplit_once('/').unwrap_or(("", path));
         let connection = self.link().await?;
         let entries = found(connection.protocol().links_and_folders(folder).await)?.unwrap_or_default();
-        if entries.hard_links.contains_key(name) { Err(refusal(path)) } else { Ok(()) }
+        if entries.ownerships.get(name).is_some_and(|file| file.is_hard_link) { Err(refusal(path)) } else { Ok(()) }
     }
 
     /// Fails if the path passes through a link, or if the server refuses the listing that would show that.

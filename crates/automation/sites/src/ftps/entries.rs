@@ -79,7 +79,7 @@ impl FtpControl {
             }
         }
         for line in lines {
-            entries.hard_links.extend(line.ownership.map(|one| (line.name.clone(), *one)));
+            entries.ownerships.extend(line.ownership.map(|one| (line.name.clone(), *one)));
             match line.kind {
                 LineKind::Link => entries.links.push(line.name),
                 LineKind::Folder | LineKind::Untyped => entries.folders.push(line.name),
@@ -93,7 +93,7 @@ impl FtpControl {
     async fn add_entry(&mut self, folder: &str, line: ListingLine, entries: &mut FolderEntries) -> Result<()> {
         let ListingLine { name, kind, length, modified_ms, ownership } = line;
         entries.links.extend((kind == LineKind::Link).then(|| name.clone()));
-        entries.hard_links.extend(ownership.map(|one| (name.clone(), *one)));
+        entries.ownerships.extend(ownership.map(|one| (name.clone(), *one)));
         if kind == LineKind::Folder {
             entries.folders.push(name);
             return Ok(());

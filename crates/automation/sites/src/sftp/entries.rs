@@ -116,7 +116,7 @@ impl SftpClient {
         for listed in all {
             let examined = examined.get(&listed.name).copied();
             entries.links.extend((listed.entry_type == Some(EntryType::Link)).then(|| listed.name.clone()));
-            entries.hard_links.extend(listed.ownership.as_deref().map(|one| (listed.name.clone(), one.clone())));
+            entries.ownerships.extend(listed.ownership.as_deref().map(|one| (listed.name.clone(), one.clone())));
             let Listed { name, entry_type, attributes, .. } = self.completed(folder, listed, examined).await?;
             match entry_type {
                 Some(EntryType::File) | None => entries.files.push(describe(&name, &attributes)),

@@ -234,7 +234,7 @@ impl SiteProtocol for WebDavClient {
                 unusable: all.unusable,
                 links: Vec::new(),
                 may_be_unreadable: false,
-                hard_links: Default::default(),
+                ownerships: Default::default(),
                 marks: all.marks.iter().filter_map(|(path, mark)| Some((name_of(path)?, *mark))).collect(),
             })
         })

@@ -154,12 +154,15 @@ fn entry_of(origin: String, facts: &Metadata) -> SourceEntry {
     SourceEntry { origin, path: String::new(), length: facts.len(), modified_ms, changed_ms }
 }
 
+fn ownership(facts: &Metadata) -> FileOwnership {
+    FileOwnership::new(facts.uid(), facts.gid(), facts.mode())
+}
+
 /// Whether this is a hard link to a file that the users of its folder cannot read.
 fn is_foreign_link(path: &Path, facts: &Metadata) -> bool {
     if !facts.is_file() || facts.nlink() < 2 {
         return false;
     }
-    let ownership = |facts: &Metadata| FileOwnership::new(facts.uid(), facts.gid(), facts.mode());
     let folder = path.parent().and_then(|folder| folder.metadata().ok()).as_ref().map(ownership);
     !ownership(facts).is_readable_in(folder.as_ref())
 }
@@ -181,6 +184,8 @@ pub(super) fn of_folder(root: &Path, selection: Selection) -> Result<SourceTree>
                 continue;
             }
         };
+        let of_folder = root.join(&folder).metadata().ok().as_ref().map(ownership);
+        let is_private = |facts: &Metadata| of_folder.as_ref().is_some_and(|one| ownership(facts).is_private_in(one));
         for entry in entries {
             let name = entry.file_name();
             let origin = format!("{folder}{}{}", if folder.is_empty() { "" } else { "/" }, name.to_string_lossy());
@@ -189,6 +194,7 @@ pub(super) fn of_folder(root: &Path, selection: Selection) -> Result<SourceTree>
                     tree.leave_out(&origin, "the name is not UTF-8; convert it, for example with convmv")
                 }
                 Ok(facts) if is_foreign_link(&entry.path(), &facts) => tree.leave_out(&origin, HARD_LINK),
+                Ok(facts) if is_private(&facts) => tree.leave_out(&origin, FileOwnership::PRIVATE),
                 Ok(facts) if facts.is_dir() || facts.is_file() => {
                     waiting.extend(tree.add(entry_of(origin.clone(), &facts), facts.is_dir()).then_some(origin));
                 }
