@@ -1,5 +1,6 @@
 //! The steps that remove files from folders, `afterwards` and `delete`. Both name the files that they leave.
 
+use flotilla_model::gate::LostOriginals;
 use flotilla_model::{Conclusion, FilePath, OriginalFate, RunChange, State, WorkFile, runs};
 use flotilla_routes::{AfterwardsStep, Naming, StepChange, original_file, paths_of_originals};
 
@@ -18,9 +19,9 @@ fn part(before: &str, files: &[&WorkFile], behind: &str) -> Option<String> {
 impl StepRun<'_> {
     /// `paths` are the places at which the run's files would be kept.
     pub(super) async fn afterwards(&self, step: &AfterwardsStep, paths: Vec<FilePath>) -> Report {
-        let (originals, targets, mut parts) = self.fate_of_originals(step).await?;
-        let keep_ms = step.keep_for.as_ref().map(|time| time.milliseconds());
         let results = step.keeps_results().then_some(paths);
+        let (originals, targets, mut parts) = self.fate_of_originals(step, results.clone().unwrap_or_default()).await?;
+        let keep_ms = step.keep_for.as_ref().map(|time| time.milliseconds());
         for target in &targets {
             self.check_receiver_of_original(target).await?;
         }
@@ -45,17 +46,22 @@ impl StepRun<'_> {
     async fn fate_of_originals(
         &self,
         step: &AfterwardsStep,
+        results: Vec<FilePath>,
     ) -> Result<(OriginalFate, Vec<WorkFile>, Vec<String>), StepFailure> {
         let event = std::sync::Arc::clone(&self.work.event);
         let step = step.clone();
         self.computed(move |state, values| {
             let originals = state.runs.originals(&event).into_iter();
-            let originals: Vec<_> = originals.map(|one| original_file(state, &event.account, one)).collect();
-            let (there, gone): (Vec<&WorkFile>, Vec<&WorkFile>) =
+            let mut originals: Vec<_> = originals.map(|one| original_file(state, &event.account, one)).collect();
+            let lost = LostOriginals::of(state, &event);
+            for (position, one) in &lost.retained {
+                originals[*position] = one.clone();
+            }
+            let (there, mut gone): (Vec<&WorkFile>, Vec<&WorkFile>) =
                 originals.iter().partition(|one| is_in_folder(state, one));
             let is_placed =
                 |one: &&WorkFile| runs::is_placed(state, event.id, &one.account, &one.file.path, one.file.blob);
-            let (placed, settled): (Vec<&WorkFile>, Vec<&WorkFile>) = there.into_iter().partition(is_placed);
+            let (placed, mut settled): (Vec<&WorkFile>, Vec<&WorkFile>) = there.into_iter().partition(is_placed);
             let mut targets = Vec::new();
             let (fate, words) = match step.kept_in() {
                 _ if step.deletes_original() => (OriginalFate::Deleted, part("deleted the original ", &settled, "")),
@@ -64,6 +70,12 @@ impl StepRun<'_> {
                     let change = StepChange::Afterwards(step.clone());
                     let paths = paths_of_originals(&Naming::of(&change, originals.len()), &originals, values)?;
                     let folder = paths.first().and_then(|path| path.as_str().rsplit_once('/')).unwrap_or_default().0;
+                    for position in lost.owed_at(state, &event, &paths, &results).retained.into_keys() {
+                        let one = &originals[position];
+                        gone.retain(|other| other.file.blob != one.file.blob);
+                        settled.push(one);
+                        targets.push(at(one, None, &paths[position]));
+                    }
                     let words = part("moved the original ", &settled, &format!(" to /{folder}"));
                     let moved =
                         originals.iter().zip(&paths).filter(|(one, _)| is_in_folder(state, one) && !is_placed(one));

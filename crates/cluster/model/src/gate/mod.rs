@@ -16,6 +16,8 @@
 //! | `share_entries` | steps that deliver by writing into a shared folder |
 //! | `shared_uploads` | guarded uploads that are delivered by becoming readable |
 //! | `shares` | twins that other accounts may have downloaded |
+//! | `later_runs` | files that await a schedule which shares them, or their shared folder's owner |
+//! | `lost_originals` | originals that `afterwards` must deliver although their names are gone |
 //! | `places` | paths at sites: the latest version, and the trigger that must follow |
 //! | `consent` | the effects of a release and of a rejection |
 //! | `certainty` | the doubts that forbid reporting a file as not delivered |
@@ -43,6 +45,8 @@ mod fallbacks;
 mod flights;
 mod follow_ups;
 mod late;
+mod later_runs;
+mod lost_originals;
 mod lost_periods;
 mod objection;
 mod old_fetches;
@@ -87,6 +91,8 @@ pub use fallbacks::is_finished_fallback;
 pub use flights::left_out;
 pub(crate) use flights::{doubt_flights, end_calls, forget_places, note_arrivals, note_send_state};
 pub(crate) use late::{LateFacts, LateStanding};
+pub(crate) use later_runs::{awaits_other_owner, awaits_owner, has_gone_beyond_shares, note_stranded_upload};
+pub use lost_originals::LostOriginals;
 pub(crate) use lost_periods::{
     may_doubt_run, note_abandoned_run, note_late_twin, note_refetched_file, note_run_by_name,
 };

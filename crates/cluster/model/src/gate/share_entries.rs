@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::copies::DeliveryKey;
+use super::lost_originals::LostOriginals;
 use super::objection::Objection;
 use super::passage::{Departure, Passage, Recipient};
 use super::shares::{copy_by_other_way, digest_of_share};
@@ -85,6 +86,7 @@ fn entries_of_originals(
     state: &State,
     event: &EventRecord,
     paths: &[FilePath],
+    results: &[FilePath],
     files: &mut Vec<WorkFile>,
 ) -> Vec<ShareEntry> {
     let account = &event.account;
@@ -99,6 +101,10 @@ fn entries_of_originals(
             file.transfer = row.identity();
             files.push(WorkFile { account: account.clone(), file });
         }
+    }
+    for (position, one) in LostOriginals::of(state, event).owed_at(state, event, paths, results).retained {
+        entries.extend(ShareEntry::at(state, files.len() as u32, account, &paths[position], one.file.transfer));
+        files.push(one);
     }
     entries
 }
@@ -125,9 +131,10 @@ pub(super) fn departures_to_shares<'a>(
     let mut entries = match change {
         RunChange::Place { paths, .. } => entries_at(state, &files, paths),
         RunChange::Conclude(conclusion) => {
-            let mut kept = entries_at(state, &files, conclusion.results.as_deref().unwrap_or_default());
+            let results = conclusion.results.as_deref().unwrap_or_default();
+            let mut kept = entries_at(state, &files, results);
             if let OriginalFate::Moved(paths) = &conclusion.originals {
-                kept.extend(entries_of_originals(state, event, paths, &mut files));
+                kept.extend(entries_of_originals(state, event, paths, results, &mut files));
             }
             kept
         }

@@ -140,6 +140,7 @@ pub(crate) fn check_name_in_share(
     let is_repetition = ((is_sender && file.fetched_ms.is_some()) || is_second_copy())
         && [from, to].iter().all(|path| state.share_around(account, path).is_some())
         && state.formats().has(crate::Feature::BalancedDays);
+    let is_repetition = is_repetition || super::later_runs::doubles_shared_copy(state, way, account, from, to, file);
     if is_repetition { Err(SharedAgain { path: from.clone() }.into()) } else { Ok(()) }
 }
 
@@ -257,7 +258,7 @@ pub(crate) fn has_entered_share_in(state: &State, file: TransferId, run: EventId
 }
 
 /// Whether a schedule is yet to bring the file, which has these names, through the gate of a shared folder. `finished` is the route
-/// that has just completed its work on the file.
+/// that has just completed its work on the file. A run of the owner counts too, if the file lies in another account's folder.
 pub(crate) fn awaited_sharing(
     state: &State,
     account: &AccountName,
@@ -265,6 +266,9 @@ pub(crate) fn awaited_sharing(
     paths: &[FilePath],
     finished: Option<&Route>,
 ) -> Option<ShareOutlook> {
+    if paths.iter().any(|path| super::awaits_other_owner(state, account, path, file)) {
+        return Some(ShareOutlook::Certain);
+    }
     if state.partners.groups().is_empty()
         || crate::routes::is_flow_old(state, account)
         || has_entered_share(state, file)

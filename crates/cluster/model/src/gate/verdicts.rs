@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::later_runs::awaits_owner;
 use super::lost_periods::is_unaccounted;
+use super::shares::awaited_sharing;
 use super::standing::{Bar, is_shared, track};
 use super::{Gate, short_digest_of};
 use crate::files::{FileRecord, Folder, Walk};
@@ -11,7 +13,7 @@ use crate::legacy::has_gate;
 use crate::names::{AccountName, FilePath, LaneName};
 use crate::outcome::Rejection;
 use crate::queue::{EventKind, EventRecord};
-use crate::routes::{ActionKind, Route, Step, all_routes_of, condition_of, passing_steps};
+use crate::routes::{ActionKind, Route, ShareOutlook, Step, all_routes_of, condition_of, passing_steps};
 use crate::state::State;
 use crate::transfers::Undelivered;
 use crate::{Feature, FolderNotEmpty, Transfer, runs, transfers};
@@ -150,7 +152,7 @@ pub(crate) fn withdraw_file(state: &mut State, account: &AccountName, path: &Fil
         state.queue.events_of_contents(file.blob).filter_map(EventRecord::file).any(|own| is_kept(&own.path));
     if !is_spare && !crate::parameters::temporary_names(state).contain(path.file_name()) {
         note_lost_name(state, account, path, file);
-        withdraw(state, account, file);
+        withdraw(state, account, path, file);
     }
 }
 
@@ -182,6 +184,29 @@ fn awaits_readers(state: &State, account: &AccountName, path: &FilePath, file: &
         && !state.queue.events_of_contents(file.blob).any(repeats_processed)
 }
 
+/// Whether a schedule is yet to share the file. One that only may share it has decided once the file is no longer open.
+fn awaits_sharing(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
+    awaited_sharing(state, account, file, std::slice::from_ref(path), None)
+        .is_some_and(|one| one == ShareOutlook::Certain || state.transfer(file).is_some_and(Transfer::is_owed))
+}
+
+/// Marks a member's file that loses the name under which a run of the shared folder's owner was going to find it.
+fn mark_if_uncollected(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) {
+    let owner = state.owner_of(account, path.as_str());
+    let only_checks = |run: &EventRecord| passing_steps(&run.route.steps).next().is_none();
+    let is_lost = (owner != *account || crate::reconciliation::is_left_to(state, &owner, file.transfer))
+        && file.length > 0
+        && awaits_owner(state, account, path, file.transfer)
+        && !state.gate.is_refused(file.transfer)
+        && state.queue.events_of_contents(file.blob).all(only_checks)
+        && runs::contents_selected_by_others(state, &owner).all(|blob| blob != file.blob);
+    if is_lost {
+        crate::reconciliation::note_uncollected(state, &owner, file.transfer);
+        let mark = if is_in_doubt(state, file.transfer) { Undelivered::GoneInDoubt } else { Undelivered::Gone };
+        transfers::change_mark(state, file.transfer, transfers::MarkChange::Set(mark));
+    }
+}
+
 /// Marks those files that are guarded, and that only a later selection or download under these paths would have delivered.
 pub(super) fn mark_if_awaited(
     state: &mut State,
@@ -189,6 +214,9 @@ pub(super) fn mark_if_awaited(
     files: &[(FilePath, &FileRecord)],
     mark: &Undelivered,
 ) {
+    if *mark == Undelivered::Gone && !state.partners.groups().is_empty() {
+        files.iter().for_each(|(path, file)| mark_if_uncollected(state, account, path, file));
+    }
     let is_awaited = |(path, file): &&(FilePath, &FileRecord)| {
         let runs = || state.queue.events_of_contents(file.blob).filter(|event| event.account == *account);
         let is_guarded = state.gate.is_unsent(file.transfer)
@@ -200,6 +228,7 @@ pub(super) fn mark_if_awaited(
             && !state.gate.is_refused(file.transfer)
             && runs().all(|event| passing_steps(&event.route.steps).next().is_none())
             && (crate::routes::wait_for_run(state, account, path).is_some()
+                || awaits_sharing(state, account, path, file.transfer)
                 || awaits_readers(state, account, path, file))
     };
     let mut awaited: BTreeMap<_, _> =
@@ -207,7 +236,9 @@ pub(super) fn mark_if_awaited(
     if awaited.is_empty() || !has_gate(state) {
         return;
     }
-    for blob in runs::contents_selected_by_others(state, account) {
+    let owners = files.iter().map(|(path, _)| state.owner_of(account, path.as_str()));
+    let accounts: BTreeSet<_> = owners.chain([account.clone()]).collect();
+    for blob in accounts.iter().flat_map(|one| runs::contents_selected_by_others(state, one)) {
         awaited.remove(&blob);
     }
     for file in awaited.into_values() {
@@ -226,8 +257,16 @@ fn is_stopped_before_guard(state: &State, account: &AccountName, file: &FileReco
         && all_routes_of(state, account).any(Route::has_guard)
 }
 
-fn withdraw(state: &mut State, account: &AccountName, file: &FileRecord) {
-    let standing = state.gate.standings.get(&file.identity()).filter(|row| row.sender.as_ref() == Some(account));
+/// `path` is that of the file, or of a folder above it.
+fn withdraw(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) {
+    // The guard of a shared folder's owner records the owner as the sender of a member's upload.
+    let is_sender = |sender: &AccountName| {
+        sender == account
+            || (*sender == state.owner_of(account, path.as_str())
+                && crate::reconciliation::uploader_of(state, file.transfer)
+                    .map_or_else(|| state.gate.is_unsent(file.identity()), |uploader| uploader == account))
+    };
+    let standing = state.gate.standings.get(&file.identity()).filter(|row| row.sender.as_ref().is_some_and(is_sender));
     let is_open = standing.is_some_and(|row| !row.is_processed || row.consents.iter().any(|one| !one.is_listing()))
         || is_stopped_before_guard(state, account, file);
     let will_be_guarded = |event: &EventRecord| event.account == *account && event.route.has_guard();
@@ -250,10 +289,11 @@ pub(crate) fn withdraw_folder(
         return Ok(());
     }
     if folder.usage().files + folder.usage().folders <= state.limits.run_files as u64 {
+        let is_in_share = state.share_around(account, path).is_some();
         let mut files = Vec::new();
         for (below, file) in Walk::of(folder).files() {
-            withdraw(state, account, file);
-            if state.gate.standings.contains(&file.transfer) {
+            withdraw(state, account, path, file);
+            if is_in_share || state.gate.standings.contains(&file.transfer) {
                 files.extend(FilePath::parse(&format!("{path}/{below}")).ok().map(|path| (path, file)));
             }
         }

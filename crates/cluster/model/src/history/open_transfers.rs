@@ -19,7 +19,7 @@ const EXAMINED_MAX: usize = 300;
 pub(crate) struct OpenTransfer {
     /// The contents that came with the transfer. Their deletion ends its wait.
     contents: Option<BlobId>,
-    account: AccountName,
+    pub(crate) account: AccountName,
     pub(crate) stored_ms: u64,
     pub(super) touched_ms: u64,
 }

@@ -81,7 +81,9 @@ pub(crate) fn note_selection(state: &mut State, event: &EventRecord, step: u32, 
         change(state, &event.account, one.file.transfer, |state, row| {
             let is_guarded = event.route.has_guard() || state.gate.is_guarded(one.file.transfer);
             let shares = is_guarded && event.route.sharing_of(state, &event.account, &one.file.path).is_some();
-            *row.work.runs.entry(event.id).or_default() |= delivers || shares;
+            // The guard of a shared folder's owner makes a member's file readable.
+            let admits = event.route.has_guard() && row.account != event.account;
+            *row.work.runs.entry(event.id).or_default() |= delivers || shares || admits;
         });
     }
 }
@@ -170,7 +172,9 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
             let is_done = if is_own {
                 has_files && !only_checks && ((is_included && is_past) || only_processes)
             } else {
-                let is_shared = only_processes && row.work.runs.get(&event.id) == Some(&true);
+                // A schedule may move a barred file into a shared folder, but nobody can read it there.
+                let is_shared =
+                    only_processes && row.work.runs.get(&event.id) == Some(&true) && !state.gate.has_bar(*file);
                 is_shared || (is_included && (is_past || finished.contains(file)))
             };
             let route = is_completed.then_some(&*event.route);

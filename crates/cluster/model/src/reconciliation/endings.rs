@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::addressee::Addressee;
+use super::collections::{is_left_to, note_collection};
 use super::fact::{Affected, ClosureKind, FactKind, WorkPhase};
 use super::handovers::note_doubts;
 use super::plans::{LaterRuns, lack_of_route, present_transfers};
@@ -97,6 +98,7 @@ pub(crate) fn note_end(state: &mut State, event: &EventRecord, end: EventEnd, fa
     if !files.is_empty() && is_recording(state) {
         let facts = end_facts(state, event, &files, end, failure);
         record(state, facts);
+        note_collection(state, event, files, end);
     }
 }
 
@@ -109,7 +111,10 @@ pub(super) fn end_facts(
 ) -> Vec<(Vec<TransferId>, FactKind)> {
     let later = LaterRuns::of(state, &event.account);
     let is_run = event.delivery().is_none();
-    let mut names = if is_run && !later.is_empty() { remaining_names(state, event) } else { BTreeMap::new() };
+    let is_member =
+        || !state.partners.groups().is_empty() && state.settings_of(&event.account).shared_folders().next().is_some();
+    let mut names =
+        if is_run && (!later.is_empty() || is_member()) { remaining_names(state, event) } else { BTreeMap::new() };
     let mut parts: BTreeMap<TransferId, u32> = BTreeMap::new();
     for one in state.runs.work_files(event) {
         *parts.entry(one.file.transfer).or_default() += 1;
@@ -120,7 +125,8 @@ pub(super) fn end_facts(
     let mut shared = Vec::new();
     for &file in files {
         let row = state.transfer(file);
-        let decides = is_run && row.is_none_or(|row| row.account == event.account);
+        let decides =
+            is_run && row.map_or_else(|| !is_left_to(state, &event.account, file), |row| row.account == event.account);
         // Late files have shown that the old site's run never had the file.
         let mark = row.and_then(Transfer::mark).filter(|_| is_run && event.file().is_none());
         let kind = match end {
@@ -175,7 +181,7 @@ fn has_only_shared(state: &State, event: &EventRecord, file: TransferId) -> bool
         && crate::gate::has_entered_share_in(state, file, event.id)
 }
 
-fn kind_of_abandonment(state: &State, file: TransferId, end: EventEnd) -> ClosureKind {
+pub(super) fn kind_of_abandonment(state: &State, file: TransferId, end: EventEnd) -> ClosureKind {
     if state.gate.is_continued(file) || state.transfer(file).and_then(Transfer::continued_by).is_some() {
         return ClosureKind::Void;
     }
@@ -188,12 +194,12 @@ fn kind_of_abandonment(state: &State, file: TransferId, end: EventEnd) -> Closur
     }
 }
 
-fn known_paths(row: &Transfer) -> impl Iterator<Item = &FilePath> {
+pub(super) fn known_paths(row: &Transfer) -> impl Iterator<Item = &FilePath> {
     row.names().iter().map(|name| &name.path).chain([&row.path])
 }
 
 /// The names under which the run's account still has each of its files.
-fn remaining_names(state: &State, event: &EventRecord) -> BTreeMap<TransferId, Vec<FilePath>> {
+pub(super) fn remaining_names(state: &State, event: &EventRecord) -> BTreeMap<TransferId, Vec<FilePath>> {
     let mut paths: Vec<_> = state.runs.originals(event).into_iter().map(|one| one.path).collect();
     paths.extend(state.runs.work_files(event).into_iter().map(|one| one.file.path));
     let rows = transfers::transfers_of_run(state, event).into_iter().filter_map(|file| state.transfer(file));

@@ -23,6 +23,8 @@ pub(super) struct FileLedger<'a> {
     /// The index of such a release, with a destination at which it can explain no further arrival.
     spent_releases: Vec<(usize, &'a Addressee)>,
     own_run: Option<EventId>,
+    /// The open runs of other accounts that have selected the file while it was open at the mailbox.
+    collecting_runs: Vec<EventId>,
     is_split: bool,
 }
 
@@ -72,8 +74,12 @@ impl<'a> FileLedger<'a> {
         let obligations = self.obligations.clone();
         let copies = self.copies.len();
         let answers = self.answers.len();
+        let collecting_runs = self.collecting_runs.len();
         self.apply(fact);
-        self.obligations != obligations || self.copies.len() != copies || self.answers.len() != answers
+        self.obligations != obligations
+            || self.collecting_runs.len() != collecting_runs
+            || self.copies.len() != copies
+            || self.answers.len() != answers
     }
 
     fn apply(&mut self, fact: &'a Fact) {
@@ -163,6 +169,9 @@ impl<'a> FileLedger<'a> {
         if is_checked_again && plan.steps.is_empty() && self.position(Obligation::is_open).is_none() {
             let recheck = Obligation::new(&Addressee::Undecided, Some(fact.at_ms));
             self.obligations.push(Obligation { is_recheck: true, ..recheck });
+        }
+        if plan.occasion == Occasion::Selection && plan.account.is_some() && self.awaits_mailbox() {
+            self.collecting_runs.push(plan.run);
         }
         self.plans.push(plan);
         for (step, destination) in &plan.steps {
@@ -276,9 +285,7 @@ impl<'a> FileLedger<'a> {
         if handover.destination == Addressee::Mailbox && handover.may_be_known {
             // The run of a file that its sender has continued may still share it.
             let is_unexpected = self.obligations.iter().all(Obligation::is_void);
-            if !is_unexpected
-                && self.position(|one| one.is_waiting() && *one.destination == Addressee::Mailbox).is_none()
-            {
+            if !is_unexpected && !self.awaits_mailbox() {
                 return;
             }
             self.claim(&handover.destination, Some((handover.run, handover.id.step)), fact.at_ms);
@@ -328,8 +335,12 @@ impl<'a> FileLedger<'a> {
         }
     }
 
-    fn is_in_mailbox(&self) -> bool {
+    pub(super) fn is_in_mailbox(&self) -> bool {
         self.obligations.iter().any(|one| one.is_delivered() && *one.destination == Addressee::Mailbox)
+    }
+
+    pub(super) fn awaits_mailbox(&self) -> bool {
+        self.obligations.iter().any(|one| one.is_waiting() && *one.destination == Addressee::Mailbox)
     }
 
     fn doubt(&mut self, fact: &'a Fact, handover: &'a Handover) {
@@ -400,6 +411,12 @@ impl<'a> FileLedger<'a> {
     }
 
     fn close(&mut self, fact: &'a Fact, closure: &'a Closure) {
+        if let Affected::Run(run) | Affected::RunAndWaiting(run) = closure.affected {
+            self.collecting_runs.retain(|other| *other != run);
+        }
+        // A run that has selected the file no longer needs its name.
+        let is_collected =
+            !self.collecting_runs.is_empty() && (closure.kind.is_completion() || closure.kind == ClosureKind::Deleted);
         for destination in &closure.awaited {
             if self.lacks(destination) {
                 self.claim(destination, None, fact.at_ms);
@@ -407,7 +424,7 @@ impl<'a> FileLedger<'a> {
         }
         for index in 0..self.obligations.len() {
             let one = &self.obligations[index];
-            if !one.is_among(&closure.affected) {
+            if !one.is_among(&closure.affected) || (is_collected && *one.destination == Addressee::Mailbox) {
                 continue;
             }
             // Late files can complete a run whose outcome is unknown, because it has not selected the file at the old site.

@@ -12,12 +12,14 @@
 //! | `questions` | events that have had an unknown outcome before |
 //! | `late_receipts` | AS2 receipts that contradict a recorded outcome |
 //! | `shares` | deliveries to shared folders |
+//! | `collections` | members' files that the owner of a shared folder takes on |
 //! | `side_files` | trigger files and answers |
 //! | `hold_mails` | the mails about holds |
 //! | `gaps` | the records that a period lacks |
 
 mod addressee;
 mod amount;
+mod collections;
 mod endings;
 mod equation;
 mod exception;
@@ -40,6 +42,7 @@ mod values;
 
 pub use addressee::Addressee;
 pub use amount::Amount;
+pub(crate) use collections::{is_left_to, note_uncollected, uploader_of};
 pub(crate) use endings::{
     note_end, note_last_reference, note_left_out, note_lost_name, note_mark, note_run_state, note_takeover,
     note_unmet_condition,

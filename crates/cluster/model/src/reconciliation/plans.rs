@@ -144,6 +144,11 @@ pub(crate) fn note_plan(state: &mut State, id: EventId, first: u32, occasion: Oc
     if !steps.is_empty() || occasion != Occasion::Selection {
         let facts = vec![(present_transfers(state, event), owed(event, occasion, steps))];
         record(state, facts);
+    } else if crate::files::shares_folder(state, &event.account) {
+        let mut files = present_transfers(state, event);
+        files.retain(|file| super::is_left_to(state, &event.account, *file));
+        let facts = vec![(files, owed(event, occasion, steps))];
+        record(state, facts);
     }
 }
 

@@ -79,7 +79,7 @@ pub fn with_wildcards(template: &str) -> String {
 }
 
 impl Step {
-    fn sharing_of(&self, state: &State, account: &AccountName, path: &FilePath) -> Option<ShareOutlook> {
+    pub(crate) fn sharing_of(&self, state: &State, account: &AccountName, path: &FilePath) -> Option<ShareOutlook> {
         let Self::Action { kind, settings } = self else { return None };
         if !matches!(kind, ActionKind::Copy | ActionKind::Move | ActionKind::Rename | ActionKind::Afterwards) {
             return None;

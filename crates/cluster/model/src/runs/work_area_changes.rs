@@ -9,11 +9,13 @@ use super::work_area::{
 };
 use super::work_files::{Naming, check_run_paths, give_name, record_of, remove_name, set_work_files};
 use crate::files::{self, FileRecord, WayIn};
+use crate::gate::LostOriginals;
 use crate::ids::{BlobId, EventId};
 use crate::names::FilePath;
 use crate::outcome::Rejection;
 use crate::queue::EventRecord;
 use crate::state::State;
+use crate::transfers::{MarkChange, Undelivered};
 use crate::{contents, legacy, transfers};
 
 /// Numbers files that have the same name, as a folder would. Otherwise they would collide at a site or in an archive.
@@ -140,7 +142,7 @@ pub(super) fn conclude(
 ) -> Result<(), Rejection> {
     let files = state.runs.work_files(event);
     let records: Vec<_> = files.iter().map(|one| record_of(state, one).cloned()).collect();
-    let mut kept = settle_originals(state, event, &conclusion.originals, naming)?;
+    let mut kept = settle_originals(state, event, conclusion, naming)?;
     if let Some(paths) = &conclusion.results {
         if files.len() != paths.len() {
             return Err(Rejection::ConditionFailed);
@@ -165,14 +167,16 @@ pub(super) fn conclude(
     Ok(())
 }
 
-/// Returns the originals that are kept. Those that are gone, replaced, or placed by a step are left alone.
+/// Returns the originals that are kept. Those that are gone, replaced, or placed by a step are left alone, except for
+/// [`LostOriginals`].
 fn settle_originals(
     state: &mut State,
     event: &EventRecord,
-    fate: &OriginalFate,
+    conclusion: &Conclusion,
     naming: &mut Naming,
 ) -> Result<Vec<WorkFile>, Rejection> {
     let originals = state.runs.originals(event);
+    let fate = &conclusion.originals;
     let targets = if let OriginalFate::Moved(paths) = fate { paths.as_slice() } else { &[] };
     if matches!(fate, OriginalFate::Moved(_)) && targets.len() != originals.len() {
         return Err(Rejection::ConditionFailed);
@@ -180,6 +184,17 @@ fn settle_originals(
     check_run_paths(state, targets.iter())?;
     let account = &event.account;
     let mut kept = Vec::new();
+    if !targets.is_empty() {
+        let results = conclusion.results.as_deref().unwrap_or_default();
+        let lost = LostOriginals::of(state, event).owed_at(state, event, targets, results);
+        for file in lost.undeliverable() {
+            transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));
+        }
+        for (index, mut one) in lost.retained {
+            one.file.path = targets[index].clone();
+            kept.push(give_name(state, WayIn::Step, Some(event), one, None, false, naming)?);
+        }
+    }
     for (index, Original { path, blob }) in originals.into_iter().enumerate() {
         let Some(record) = state.file(account, &path).filter(|row| row.blob == blob).cloned() else { continue };
         if is_placed(state, event.id, account, &path, blob) {

@@ -266,7 +266,7 @@ pub fn deliveries_of(state: &State, row: &Transfer) -> Vec<TransferDelivery> {
             .iter()
             .all(|one| one.destination != destination || one.is_resend || one.status != DeliveryStatus::Delivered)
         {
-            let delivered = TransferDelivery::new(destination, DeliveryStatus::Delivered, None);
+            let delivered = TransferDelivery::new(destination, status_at(state, row, receiver), None);
             all.push(TransferDelivery { at_ms: Some(receiver.at_ms), names: names_at(row, receiver), ..delivered });
             all.extend(given_again(state, row, receiver));
         }
@@ -282,6 +282,23 @@ pub fn deliveries_of(state: &State, row: &Transfer) -> Vec<TransferDelivery> {
     }
     all.sort_by_key(|one| one.event);
     all
+}
+
+/// The owner of a shared folder has not got a guarded file that it was never allowed to read.
+fn status_at(state: &State, row: &Transfer, receiver: &Receiver) -> DeliveryStatus {
+    let is_in_share = || {
+        let shares = state.shares_owned_by(&receiver.account);
+        shares.iter().any(|share| receiver.path.folders().any(|folder| folder == share.folder.as_str()))
+    };
+    if !state.gate.is_unsent(row.id) || !is_in_share() {
+        DeliveryStatus::Delivered
+    } else if state.gate.is_refused(row.id) || row.mark() == Some(&super::Undelivered::Gone) {
+        DeliveryStatus::GivenUp
+    } else if row.is_held() {
+        DeliveryStatus::InProgress
+    } else {
+        DeliveryStatus::Delivered
+    }
 }
 
 /// The sites that have got a file, or a part of it, although it is shown as failed or held.

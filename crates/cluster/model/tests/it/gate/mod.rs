@@ -8,6 +8,7 @@
 //! | `counters`, `lost_periods` | counters and deliveries after a recovery |
 //! | `failure_steps` | the steps after `on-failure`, when a run fails again |
 //! | `fallbacks` | guarded files at the steps after `on-failure` |
+//! | `later_runs` | files that await `afterwards`, a schedule that shares them, or a shared folder's owner |
 //! | `old_fetches` | the next version of a file that was left at its site |
 //! | `partial_deliveries` | the state of a file that was overtaken, or has reached only some destinations |
 //! | `reconciliation` | the facts that deliveries leave, and their sum for a period |
@@ -24,6 +25,7 @@ mod corrections;
 mod counters;
 mod failure_steps;
 mod fallbacks;
+mod later_runs;
 mod lost_periods;
 mod old_fetches;
 mod partial_deliveries;

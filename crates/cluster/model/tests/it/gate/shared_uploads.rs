@@ -1,6 +1,6 @@
 //! Guarded uploads into a shared folder, which no step delivers.
 
-use super::shares::{is_withheld, sharing};
+use super::shares::{finishes, is_withheld, place, sharing};
 use super::*;
 
 fn guarded_share() -> State {
@@ -89,4 +89,21 @@ fn a_guarded_sender_gives_no_second_name_to_a_folder_that_is_too_large_to_examin
         apply(&mut state, [make(1001)]);
         assert_eq!(refusals(&state, "out/week", "out/y"), [is_guarded; 2]);
     }
+}
+
+#[test]
+fn a_sender_does_not_share_a_payment_that_a_step_shares() {
+    let share = step(ActionKind::Copy, r#""folder":"out""#);
+    let mut state = sharing(guarded_with(share.clone()));
+    let id = payment(&mut state, 1);
+    assert_eq!(refusals(&state, "pay1", "out/y"), [true, true]);
+    assert!(finishes(&mut state, id, &[place(&["out/x"], false)]));
+    assert_eq!(refusals(&state, "pay1", "out/y"), [true, true]);
+
+    let mut state = guarded_share();
+    judged_upload(&mut state, "pay1", 1);
+    assert_eq!(refusals(&state, "pay1", "out/y"), [false, false]);
+    let steps = vec![action(ActionKind::Schedule), action(ActionKind::Select), share];
+    apply(&mut state, [route("a", "file.scheduled.s", steps)]);
+    assert_eq!(refusals(&state, "pay1", "out/y"), [true, false]);
 }

@@ -12,7 +12,7 @@ pub(super) fn sharing(steps: Vec<Step>) -> State {
     state
 }
 
-fn place(targets: &[&str], moves: bool) -> RunChange {
+pub(super) fn place(targets: &[&str], moves: bool) -> RunChange {
     RunChange::Place { account: None, paths: targets.iter().copied().map(path).collect(), moves, replaces: false }
 }
 
@@ -25,7 +25,7 @@ fn with_checked_payment() -> State {
 }
 
 /// Proposes the changes of the event's last step, and returns whether the gate has let them pass.
-fn finishes(state: &mut State, id: EventId, changes: &[RunChange]) -> bool {
+pub(super) fn finishes(state: &mut State, id: EventId, changes: &[RunChange]) -> bool {
     let is_open = changes.iter().all(|one| propose(state, id, one.clone()) != STOPPED);
     ended(state, id, if is_open { WorkEnd::Done } else { WorkEnd::Returned });
     reloaded(state);

@@ -1,0 +1,104 @@
+//! Guarded files that only a later run delivers: a schedule that shares them, or a run of their shared folder's owner. Such a file
+//! depends on its name until then.
+
+use super::passage::Recipient;
+use super::shares::{awaited_sharing, has_entered_share};
+use super::standing::is_shared;
+use crate::Feature;
+use crate::files::{FileRecord, WayIn};
+use crate::ids::TransferId;
+use crate::names::{AccountName, FilePath};
+use crate::queue::{EventRecord, FileSubject};
+use crate::routes::{ShareOutlook, all_routes_of, passing_steps, rests, wait_for_run};
+use crate::runs;
+use crate::state::State;
+use crate::transfers::{self, MarkChange, Undelivered};
+
+/// Whether a destination other than a shared folder may have the file.
+pub(crate) fn has_gone_beyond_shares(state: &State, file: TransferId) -> bool {
+    state.gate.records_of(file).any(|(key, _)| !matches!(key.recipient, Recipient::SharedFolder(_)))
+}
+
+/// Whether a run of the folder's owner is yet to take the file to its first guard, or to deliver the guarded file.
+pub(crate) fn awaits_owner(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
+    if is_shared(file)
+        || !state.formats().has(Feature::BalancedDays)
+        || has_gone_beyond_shares(state, file)
+        || crate::parameters::temporary_names(state).contain(path.file_name())
+    {
+        return false;
+    }
+    let at = state.place(account, path.as_str());
+    let Ok(path) = FilePath::parse(&at.path) else { return false };
+    if state.gate.is_guarded(file) {
+        return wait_for_run(state, &at.owner, &path).is_some();
+    }
+    let mut guarded = all_routes_of(state, &at.owner).filter(|route| route.has_guard());
+    guarded.any(|route| !rests(state, &at.owner, route) && route.selects_for_guard(&path, false))
+}
+
+/// Like [`awaits_owner`], if the folder belongs to another account.
+pub(crate) fn awaits_other_owner(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
+    !state.partners.groups().is_empty()
+        && state.owner_of(account, path.as_str()) != *account
+        && awaits_owner(state, account, path, file)
+}
+
+/// Whether any later run is set up to deliver a file with this name.
+pub(super) fn is_awaited_at(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
+    wait_for_run(state, account, path).is_some()
+        || awaited_sharing(state, account, file, std::slice::from_ref(path), None).is_some()
+}
+
+/// The names under which the account still has these contents.
+pub(super) fn present_names<'a>(state: &'a State, account: &AccountName, file: &'a FileSubject) -> Vec<&'a FilePath> {
+    let later = state.transfer(file.transfer).into_iter().flat_map(|row| row.names()).map(|name| &name.path);
+    later.chain([&file.path]).filter(|path| runs::is_in_folder(state, account, path, file.blob)).collect()
+}
+
+/// Marks the upload of a completed run if its sender has taken it from the schedule that would have shared it.
+pub(crate) fn note_stranded_upload(state: &mut State, event: &EventRecord) {
+    let Some(own) = event.file().filter(|_| !state.partners.groups().is_empty()) else { return };
+    let account = &event.account;
+    let file = own.transfer;
+    let is_on_its_way =
+        |path: &FilePath| state.share_around(account, path).is_some() || is_awaited_at(state, account, path, file);
+    let is_stranded = state.gate.is_unsent(file)
+        && passing_steps(&event.route.steps).next().is_none()
+        && awaited_sharing(state, account, file, std::slice::from_ref(&own.path), None) == Some(ShareOutlook::Certain)
+        && matches!(state.runs.work_files(event).as_slice(), [one] if one.file == *own)
+        && !present_names(state, account, own).into_iter().any(is_on_its_way)
+        && runs::contents_selected_by_others(state, account).all(|blob| blob != own.blob);
+    if is_stranded && state.transfer(file).is_some_and(|row| row.mark().is_none()) {
+        transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));
+    }
+}
+
+/// Whether a partner would bring its guarded file into a shared folder beside the copy that a step makes, or has made.
+pub(super) fn doubles_shared_copy(
+    state: &State,
+    way: WayIn,
+    account: &AccountName,
+    from: &FilePath,
+    to: &FilePath,
+    file: &FileRecord,
+) -> bool {
+    let is_in_share = |path: &FilePath| state.share_around(account, path).is_some();
+    if !state.formats().has(Feature::BalancedDays) || !is_in_share(to) || is_in_share(from) {
+        return false;
+    }
+    let will_share = |run: &EventRecord| {
+        let mut ahead = run.route.steps.iter().skip(state.runs.open_step(run) as usize);
+        run.account == *account
+            && run.route.has_guard()
+            && ahead.any(|step| step.sharing_of(state, account, from).is_some())
+    };
+    let keeps_contents =
+        || way == WayIn::Copy || runs::contents_selected_by_others(state, account).any(|blob| blob == file.blob);
+    let was_shared_by_step = has_entered_share(state, file.transfer)
+        && state.transfer(file.transfer).is_some_and(|row| row.account == *account && !is_in_share(&row.path));
+    was_shared_by_step
+        || state.queue.events_of_contents(file.blob).any(will_share)
+        || (awaited_sharing(state, account, file.transfer, std::slice::from_ref(from), None).is_some()
+            && keeps_contents())
+}

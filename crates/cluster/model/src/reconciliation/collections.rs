@@ -1,0 +1,76 @@
+//! A member's file that a run of the shared folder's owner checks or delivers. The member's report leaves that run out, so the file stays
+//! open at the mailbox until the owner has finished with it.
+
+use super::addressee::Addressee;
+use super::endings::{kind_of_abandonment, remaining_names};
+use super::fact::{Affected, ClosureKind, FactKind, Handover};
+use super::ledger::FileLedger;
+use super::recording::{is_recording, record};
+use super::shares::shared_copy;
+use crate::gate;
+use crate::ids::TransferId;
+use crate::names::AccountName;
+use crate::queue::{EventEnd, EventRecord};
+use crate::state::State;
+use crate::transfers::{self, MarkChange, Undelivered};
+
+/// `None` for a finished file whose row has left the log.
+pub(crate) fn uploader_of(state: &State, file: TransferId) -> Option<&AccountName> {
+    let logged = state.transfer(file).map(|row| &row.account);
+    logged.or_else(|| state.history.open_transfers().get(&file).map(|entry| &entry.account))
+}
+
+/// Whether another account's file is open until the runs of `owner` have finished with it.
+pub(crate) fn is_left_to(state: &State, owner: &AccountName, file: TransferId) -> bool {
+    uploader_of(state, file).is_some_and(|uploader| uploader != owner)
+        && crate::files::shares_folder(state, owner)
+        && state.transfer(file).is_none_or(|row| FileLedger::of(row.facts(), u64::MAX).awaits_mailbox())
+}
+
+/// Call this before a lost file is marked. If its delivery to the shared folder is on record, the loss needs a delivery of its own.
+pub(crate) fn note_uncollected(state: &mut State, owner: &AccountName, file: TransferId) {
+    let is_closed =
+        state.transfer(file).is_some_and(|row| !row.is_owed() && FileLedger::of(row.facts(), u64::MAX).is_in_mailbox());
+    if is_closed && is_recording(state) {
+        let awaited = vec![Addressee::Account(owner.to_string())];
+        record(state, vec![(vec![file], FactKind::ended(Affected::Waiting, ClosureKind::Completed, "", awaited))]);
+    }
+}
+
+/// The twin that a delivery of the file has repeated. The file itself stands for another member's twin.
+fn repeated_twin(state: &State, file: TransferId) -> Option<TransferId> {
+    let row = state.transfer(file)?;
+    let twin = FileLedger::of(row.facts(), u64::MAX).obligations.iter().find_map(|one| one.twin)?;
+    Some(if uploader_of(state, twin) == Some(&row.account) { twin } else { file })
+}
+
+/// Ends the waits of the members' files among `files`, unless a later run takes them. The run's reasons are not for the members.
+pub(super) fn note_collection(state: &mut State, event: &EventRecord, mut files: Vec<TransferId>, end: EventEnd) {
+    files.retain(|file| is_left_to(state, &event.account, *file));
+    if files.is_empty() || event.delivery().is_some() {
+        return;
+    }
+    let mut names = remaining_names(state, event);
+    let is_completed = end == EventEnd::Completed;
+    let mut facts = Vec::new();
+    for file in files {
+        let paths = names.remove(&file).unwrap_or_default();
+        let is_barred = state.gate.has_bar(file);
+        if !is_barred && paths.iter().any(|path| gate::awaits_owner(state, &event.account, path, file)) {
+            continue;
+        }
+        let is_checked = is_completed && event.route.has_guard() && !is_barred;
+        if is_checked || gate::has_gone_beyond_shares(state, file) {
+            let first = shared_copy(event, event.route.steps.len() as u32, file, None);
+            let handover = Handover { twin: repeated_twin(state, file), ..first };
+            facts.push((vec![file], FactKind::Arrived(Box::new(handover))));
+        } else if is_completed && paths.is_empty() && state.transfer(file).is_some() {
+            transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));
+        } else {
+            let kind = if is_completed { ClosureKind::Skipped } else { kind_of_abandonment(state, file, end) };
+            let reason = "a run of the shared folder's owner has ended without delivering the file";
+            facts.push((vec![file], FactKind::ended(Affected::Waiting, kind, reason, Vec::new())));
+        }
+    }
+    record(state, facts);
+}

@@ -1,0 +1,202 @@
+//! Guarded files that lose their names, or are rejected, before a later step or run has delivered them.
+
+use flotilla_model::outcomes::FileOutcome::{Accepted, Failed, Held, Rejected};
+use flotilla_model::reconciliation::{Reconciler, ReconciliationScope};
+
+use super::reconciliation::counts;
+use super::shares::{finishes, place, sharing};
+use super::*;
+use crate::folders::relocate;
+use crate::holds::holds;
+use crate::outcomes::{answer_route, answered};
+
+const OPEN: [u64; 6] = [0, 1, 0, 0, 0, 1];
+const DELIVERED: [u64; 6] = [0, 1, 1, 0, 0, 0];
+const ENDED: [u64; 6] = [0, 1, 0, 0, 1, 0];
+
+fn upload(state: &State) -> &Transfer {
+    state.transfer(TransferId(1)).unwrap()
+}
+
+/// The first upload in its sender's report.
+fn reported(state: &State) -> [u64; 6] {
+    let accounts = Some([(upload(state).account.clone(), 0)].into());
+    let mut reconciler = Reconciler::new(ReconciliationScope { until_ms: u64::MAX, accounts, ..Default::default() });
+    reconciler.add(upload(state));
+    counts(&reconciler.finish())
+}
+
+fn is_skipped(state: &State) -> bool {
+    state.undelivered(upload(state)).is_some()
+}
+
+fn remove(account: &str, file: &str) -> Command {
+    Command::Files(RemoveFile { account: name(account), path: path(file), expected: None })
+}
+
+fn guard(state: &mut State, id: EventId) {
+    change(state, id, RunChange::Guard(Box::new(with_id("1"))));
+}
+
+fn schedule(folder: &str, steps: Vec<Step>) -> Command {
+    let start = vec![action(ActionKind::Schedule), step(ActionKind::Select, &format!(r#""folder":"{folder}""#))];
+    route("a", "file.scheduled.s", [start, steps].concat())
+}
+
+fn run_with(state: &mut State, file: &str) -> EventId {
+    apply(state, [fire(Firing::Now)]);
+    let id = claimed(state, 1, 1)[0];
+    let select =
+        RunChange::Select { files: vec![(path(file), state.file(&name("a"), &path(file)).unwrap().blob)], adds: false };
+    let Command::Runs(ChangeRun(command)) = change_of(state, id, select) else { unreachable!() };
+    apply(state, [Command::Runs(ChangeRun(ChangeRun { step: 1, ..command }))]);
+    id
+}
+
+fn move_original(to: &str) -> [RunChange; 1] {
+    [RunChange::Conclude(Conclusion { originals: OriginalFate::Moved(vec![path(to)]), results: None, keep_ms: None })]
+}
+
+#[test]
+fn afterwards_delivers_an_original_that_has_lost_its_name() {
+    for (loss, target, arrives) in [
+        (stored("a", "pay1", 2, 1), "out/x", true),
+        (relocate("a", "pay1", "other"), "out/x", true),
+        (stored("a", "pay1", 2, 1), "checked/x", true),
+        (stored("a", "pay1", 2, 1), "done/x", false),
+        (relocate("a", "pay1", "out/y"), "out/x", false),
+    ] {
+        let mut state = sharing(guarded_with(action(ActionKind::Afterwards)));
+        let id = payment(&mut state, 1);
+        apply(&mut state, [schedule("checked", vec![send()]), loss.clone()]);
+        assert!(finishes(&mut state, id, &move_original(target)));
+        assert_eq!(runs::is_in_folder(&state, &name("a"), &path(target), BlobId(1)), arrives, "{target}: {loss:?}");
+    }
+}
+
+#[test]
+fn afterwards_holds_an_original_that_was_deleted() {
+    let mut state = sharing(Vec::new());
+    apply(&mut state, [schedule("", guarded_with(action(ActionKind::Afterwards))), stored("a", "pay1", 1, 1)]);
+    let id = run_with(&mut state, "pay1");
+    guard(&mut state, id);
+    apply(&mut state, [remove("a", "pay1")]);
+    assert!(!finishes(&mut state, id, &move_original("out/x")));
+    assert!(release(&mut state, id, 0) && finishes(&mut state, id, &move_original("out/x")));
+    assert!(state.file(&name("b"), &path("payments/x")).is_some());
+}
+
+#[test]
+fn a_file_that_its_schedule_can_no_longer_share_is_skipped() {
+    for kind in [ActionKind::Move, ActionKind::Copy, ActionKind::Rename, ActionKind::Afterwards] {
+        for (during_checks, after_checks) in [
+            (Some(remove("a", "pay1")), None),
+            (Some(relocate("a", "pay1", "drafts/x")), None),
+            (None, Some(stored("a", "pay1", 2, 1))),
+        ] {
+            let mut state = sharing(guarded_with(Step::CHECKSUM));
+            apply(&mut state, [schedule("", vec![step(kind, r#""folder":"out""#)])]);
+            let id = payment(&mut state, 1);
+            apply(&mut state, during_checks);
+            ended(&mut state, id, WorkEnd::Done);
+            apply(&mut state, after_checks);
+            assert!(is_skipped(&state), "{kind:?}");
+            assert_eq!(reported(&state), ENDED, "{kind:?}");
+        }
+    }
+}
+
+#[test]
+fn a_rejected_file_is_not_accepted_when_a_schedule_moves_it_into_a_share() {
+    let mut state = sharing(guarded_with(action(ActionKind::Hold)));
+    apply(&mut state, [schedule("", vec![step(ActionKind::Move, r#""folder":"out""#)]), answer_route("a")]);
+    let id = payment(&mut state, 1);
+    holds(&mut state, id, "large");
+    apply(&mut state, [crate::holds::reject(id, 1)]);
+    assert_eq!(answered(&mut state), [Held, Rejected]);
+
+    let id = run_with(&mut state, "pay1");
+    assert!(finishes(&mut state, id, &[place(&["out/x"], true)]));
+    assert_eq!(answered(&mut state), []);
+}
+
+/// The member `b` has uploaded a file, which the owner's schedule holds behind its guard.
+fn held_by_owner(last: Step) -> (State, EventId) {
+    let mut state = sharing(Vec::new());
+    let steps = vec![action(ActionKind::Guard), action(ActionKind::Hold), last];
+    apply(&mut state, [schedule("out", steps), answer_route("b"), route("b", "file.received", Vec::new())]);
+    apply(&mut state, [stored("b", "payments/x", 1, 1)]);
+    assert_eq!(reported(&state), OPEN);
+    let id = run_with(&mut state, "out/x");
+    guard(&mut state, id);
+    holds(&mut state, id, "large");
+    assert_eq!((answered(&mut state), reported(&state)), (vec![Held], OPEN));
+    (state, id)
+}
+
+#[test]
+fn a_member_learns_the_verdict_of_the_owners_guard() {
+    for last in [send(), Step::CHECKSUM] {
+        let (mut state, id) = held_by_owner(last.clone());
+        let mut refused = state.clone();
+        apply(&mut refused, [crate::holds::reject(id, 1)]);
+        assert_eq!((answered(&mut refused), reported(&refused)), (vec![Rejected], ENDED));
+        assert!(deliveries_of(&refused, upload(&refused)).iter().all(|one| one.status != DeliveryStatus::Delivered));
+
+        assert!(release(&mut state, id, 0));
+        if last == send() {
+            send_file(&mut state, id, 0);
+        }
+        ended(&mut state, id, WorkEnd::Done);
+        assert_eq!((answered(&mut state), reported(&state)), (vec![Accepted], DELIVERED));
+    }
+}
+
+#[test]
+fn the_owners_run_holds_a_file_that_the_member_has_deleted() {
+    let (mut state, id) = held_by_owner(send());
+    apply(&mut state, [remove("b", "payments/x")]);
+    assert!(release(&mut state, id, 0) && !deliver(&mut state, id));
+    assert!(release(&mut state, id, 0) && deliver(&mut state, id));
+    assert_eq!(reported(&state), DELIVERED);
+}
+
+#[test]
+fn a_checked_upload_is_open_until_the_owner_has_sent_it() {
+    let mut state = sharing(Vec::new());
+    let checks = route("b", "file.received", vec![action(ActionKind::Guard)]);
+    apply(&mut state, [schedule("out", vec![send()]), checks, answer_route("b"), stored("b", "payments/x", 1, 1)]);
+    let id = claimed(&mut state, 1, 1)[0];
+    guard(&mut state, id);
+    ended(&mut state, id, WorkEnd::Done);
+    assert_eq!((answered(&mut state), reported(&state)), (Vec::new(), OPEN));
+
+    for loss in [stored("b", "payments/x", 2, 1), remove("b", "payments/x"), remove("a", "out/x")] {
+        let mut state = state.clone();
+        apply(&mut state, [loss]);
+        assert_eq!((is_skipped(&state), reported(&state)), (true, ENDED));
+    }
+
+    let id = run_with(&mut state, "out/x");
+    ended(&mut state, id, failed());
+    assert_eq!((answered(&mut state), reported(&state)), (vec![Failed], OPEN));
+    retry(&mut state, id);
+    assert!(deliver(&mut state, id));
+    assert_eq!((answered(&mut state), reported(&state)), (vec![Accepted], DELIVERED));
+}
+
+#[test]
+fn a_twin_that_the_owner_sends_is_a_repetition_for_the_member() {
+    let mut state = sharing(Vec::new());
+    apply(&mut state, [schedule("out", guarded_with(send())), route("b", "file.received", Vec::new())]);
+    apply(&mut state, [stored("b", "payments/x", 1, 1), stored("b", "payments/y", 2, 1)]);
+    let id = run_with(&mut state, "out/y");
+    guard(&mut state, id);
+    assert!(deliver(&mut state, id));
+
+    let id = run_with(&mut state, "out/x");
+    guard(&mut state, id);
+    ended(&mut state, id, WorkEnd::Returned);
+    assert!(release(&mut state, id, 1) && deliver(&mut state, id));
+    assert_eq!(reported(&state), [0, 1, 0, 1, 0, 0]);
+}
