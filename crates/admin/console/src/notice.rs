@@ -15,7 +15,7 @@ const NOTICES: &[(&str, &str)] = &[
     ("account-removed", "The account was removed."),
     (
         "account-returns",
-        "The account was removed, but its directory or provider can create it again, enabled. Remove the person there.",
+        "The account was removed, but its directory or provider can create it again, enabled. Check that the person has no access there.",
     ),
     ("account-saved", "The account was saved."),
     ("integration-saved", "The integration was saved. Test it now."),
@@ -48,7 +48,7 @@ const NOTICES: &[(&str, &str)] = &[
     ("administrator-removed", "The administrator was removed."),
     (
         "administrator-returns",
-        "The administrator was removed, but their directory or provider can add them again, enabled. Remove them there.",
+        "The administrator was removed, but their directory or provider can add them again, enabled. Check that they have no access there.",
     ),
     ("administrator-saved", "The role was changed."),
     ("administrator-unlocked", "The administrator can log in again."),

@@ -155,7 +155,9 @@ fn code_of(rejection: &Rejection) -> Code {
             Code::WrongState
         }
         R::Administrators(SecondFactorExists { .. } | flotilla_model::PasswordsFromLeaver { .. })
-        | R::Integrations(flotilla_model::RemovalLiftsLockOut { .. }) => Code::WrongState,
+        | R::Integrations(flotilla_model::RemovalLiftsLockOut { .. } | flotilla_model::PasswordRevivesLeaver { .. }) => {
+            Code::WrongState
+        }
         R::Administrators(NoSuchLoginSession { .. }) => Code::NotFound,
         R::Grants(flotilla_model::NoSuchGrant { .. }) => Code::NotFound,
         R::Grants(flotilla_model::NotMailAddress { .. }) => Code::InvalidValue,

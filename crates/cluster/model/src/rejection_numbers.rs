@@ -199,6 +199,7 @@ numbered! {
         IntegrationInUse = 110,
         ManagedByScim = 183,
         RemovalLiftsLockOut = 189,
+        PasswordRevivesLeaver = 190,
     }
     Transfers(TransferRejection) {
         NoSuchTransfer = 69,

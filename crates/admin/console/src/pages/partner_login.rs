@@ -36,6 +36,8 @@ struct LoginPage {
     may_change: bool,
     /// Whether the visitor may also change the limits.
     may_limit: bool,
+    /// Whether a directory or provider holds the password.
+    has_source: bool,
 }
 
 async fn find(visitor: &Visitor, path: LoginPath) -> Result<PartnerLoginView, ApiError> {
@@ -55,7 +57,10 @@ async fn show(visitor: Visitor, path: LoginPath) -> Answer {
     let login = find(&visitor, path).await?;
     let keys = ssh_keys::list(visitor.admin.clone(), visitor.read_of()?, login.name.clone().into()).await?;
     let guard = visitor.administer_of().ok();
+    let state = visitor.admin.view().state;
+    let row = login.name.parse().ok().and_then(|name| state.partners.login_row(&name));
     Ok(page(&LoginPage {
+        has_source: row.is_some_and(|row| row.password.directory_person().is_some()),
         frame: visitor.frame(login.name.clone(), Section::Accounts),
         path: path_of(&login),
         keys: keys.into_inner().items,

@@ -34,7 +34,7 @@ pub(crate) fn four_eyes(state: &State, node: NodeId) -> Vec<Finding> {
                 let detail = format!(
                     "on; approvers: {count}, waiting: {}; the cluster cannot verify that they are different people: \
                      'flotilla approval status' names the origins of their passwords",
-                    approvals::approvable_count(state)
+                    crate::resources::approvals::approvable_count(state)
                 );
                 fine(node, CHECK, detail)
             }

@@ -29,11 +29,12 @@ pub(super) fn add(routes: &mut Routes) {
         "Omitted fields stay unchanged; `null` removes a quota or an expiry. A new account needs a password or a password hash, unless it is \
             limited to keys. A delegate for a group can add and change its members, within the group's settings. Any other delegate \
             can only set the password of one of their accounts.",
-    );
+    ).refuses(&[Code::WrongState]);
     routes
         .patch("/accounts/{name}", patch)
         .named("patchAccount", "Changes an existing account")
-        .explained("`null` removes a quota or an expiry. The limits on delegates are those of `PUT`.");
+        .explained("`null` removes a quota or an expiry. The limits on delegates are those of `PUT`.")
+        .refuses(&[Code::WrongState]);
     routes
         .delete("/accounts/{name}", remove)
         .named("deleteAccount", "Removes an account that has no files")
@@ -286,7 +287,7 @@ pub async fn remove(
 ) -> Result<web::Json<Done>, ApiError> {
     let name = name_in_path(&name)?;
     let row = VersionedRow::Account(name.clone());
-    let warning = warning_of_source(&admin.view().state, &name);
+    let warning = flotilla_model::grants::recreated_by_source(&admin.view().state, &LoginName::Partner(name.clone()));
     let command = Command::Partners(RemoveAccount { name });
     settings_check::check_removal(&admin, &command).await?;
     let command = if_version(row, expected_version, command);

@@ -37,12 +37,12 @@ pub(super) fn add(routes: &mut Routes) {
             administrator needs a password, and is an `auditor` by default. Changing the password or role ends their sessions. A `delegate` \
             can see and manage only what belongs to `accounts` and to the members of `groups`, and immediately loses access to an account \
             that leaves them.")
-        .refuses(&[Code::Forbidden, Code::LastOfItsKind]);
+        .refuses(&[Code::Forbidden, Code::LastOfItsKind, Code::WrongState]);
     routes
         .patch("/administrators/{name}", patch)
         .named("patchAdministrator", "Changes an existing administrator")
         .explained("Everyone can set their own password, but not with a token or certificate, and in a session only with `old_password`; other changes require the role `administrator`.")
-        .refuses(&[Code::Forbidden, Code::LastOfItsKind]);
+        .refuses(&[Code::Forbidden, Code::LastOfItsKind, Code::WrongState]);
     routes
         .delete("/administrators/{name}", remove)
         .named("deleteAdministrator", "Removes an administrator, but not the last one")
@@ -318,9 +318,10 @@ pub async fn remove(
     let row = VersionedRow::Administrator(name.clone());
     let command =
         if_version(row, expected_version, Command::Administrators(RemoveAdministrator { name: name.clone() }));
-    let former = admin.view().state.administrators.get(&name).cloned();
+    let warning =
+        flotilla_model::grants::recreated_by_source(&admin.view().state, &LoginName::Administrator(name.clone()));
     let mut response = with_left(&admin, name.as_str(), done(&admin.change(&caller, command).await?));
-    response.remedies.extend(former.and_then(|row| flotilla_model::grants::restored_by_source(&name, &row.password)));
+    response.remedies.extend(warning);
     Ok(response)
 }
 

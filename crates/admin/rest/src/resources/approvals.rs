@@ -86,7 +86,7 @@ fn policy_view(state: &State) -> FourEyesView {
         kinds: policy.map(ApprovalPolicy::held_kinds).unwrap_or_default(),
         lifetime_s: policy.map(|policy| policy.lifetime_s),
         approvers: approvals::approvers(state).map(|row| row.name.to_string()).collect(),
-        waiting: approvals::approvable_count(state),
+        waiting: approvable_count(state),
         emergencies: state.approvals.emergencies(),
         warnings: risks.chain(join_tokens).chain(unmailed).collect(),
     }
@@ -203,6 +203,11 @@ pub async fn rehearse_within(
     admin
         .rehearse(&caller, state, after.map_err(|error| ApiError::internal(error.to_string()))??, period_s, patience)
         .await
+}
+
+/// The number of waiting requests that are not stale.
+pub(crate) fn approvable_count(state: &State) -> u64 {
+    approvals::approvable_count(state, |id| check_requester(state, id).is_ok())
 }
 
 /// A request as its approver reads it. Blocks, because it applies the change to a copy of the state.

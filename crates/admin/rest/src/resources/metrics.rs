@@ -36,7 +36,7 @@ async fn metrics(admin: web::Data<Admin>, _: Read) -> Result<HttpResponse, ApiEr
     let waiting = if counted.state.approvals.waiting() == 0 {
         0
     } else {
-        let counting = web::block(move || flotilla_model::approvals::approvable_count(&counted.state));
+        let counting = web::block(move || super::approvals::approvable_count(&counted.state));
         counting.await.map_err(|error| ApiError::internal(error.to_string()))?
     };
     let facts = &admin.parts().facts;

@@ -10,7 +10,7 @@ use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::problems::Code;
-use crate::server::{AdministerOf, Body, ReadOf, now_ms};
+use crate::server::{AdministerOf, Body, ReadOf, Scope, now_ms};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Accounts);
@@ -34,11 +34,14 @@ pub async fn list(
     let name = name_in_path(&name)?;
     let state = admin.view().state;
     logins::require(&state, &scope, &name)?;
-    Ok(web::Json(page(&state, &name)))
+    Ok(web::Json(page(&state, &scope, &name)))
 }
 
-fn page(state: &State, name: &AccountName) -> Page<SshKeyView> {
-    Page { items: state.partners.ssh_keys_of(name).map(describe).collect(), next_cursor: None }
+fn page(state: &State, scope: &Scope, name: &AccountName) -> Page<SshKeyView> {
+    let owner = flotilla_model::reviews::LoginName::Partner(name.clone());
+    let shown =
+        |key: &SshKey| SshKeyView { added_by: scope.shown_maker(state, &owner, &key.added_by), ..describe(key) };
+    Page { items: state.partners.ssh_keys_of(name).map(shown).collect(), next_cursor: None }
 }
 
 pub async fn put(
@@ -82,7 +85,7 @@ pub async fn put(
     for command in commands {
         admin.change(&caller, command).await?;
     }
-    Ok(web::Json(page(&admin.view().state, &name)))
+    Ok(web::Json(page(&admin.view().state, &scope, &name)))
 }
 
 pub async fn remove(

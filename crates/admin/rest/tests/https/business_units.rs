@@ -255,6 +255,24 @@ async fn a_request_is_stale_once_its_delegate_could_no_longer_make_it() {
         harness.log.apply(Command::Partners(PutAccount(change)));
         assert!(approver.approval(id).await.unwrap().request.is_stale);
         assert!(approver.approve(id).await.unwrap_err().to_string().contains("stale"));
+        let mut approvable = 0;
+        for id in &ids {
+            approvable += u64::from(!approver.approval(*id).await.unwrap().request.is_stale);
+        }
+        assert_eq!(approver.four_eyes().await.unwrap().waiting, approvable);
+    }
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn the_review_of_a_moved_partner_withholds_the_delegate_of_its_former_unit() {
+    let (harness, uwe, dora) = unit().await;
+    let root = harness.local();
+    uwe.put_account("ann", &document(json!({"password": "violet tractor marmalade"})), None).await.unwrap();
+    root.put_account("ann", &document(json!({"groups": ["retail"]})), None).await.unwrap();
+    for (reader, maker) in [(&root, "uwe"), (&dora, "(withheld)")] {
+        let review = json!(reader.login_reviews(&AccessQuery::default()).await.unwrap().items).to_string();
+        assert!(review.contains(&format!("password from its former manager {maker}")), "{review}");
     }
     harness.stop().await;
 }

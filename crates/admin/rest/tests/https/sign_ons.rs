@@ -106,6 +106,20 @@ async fn tokens_certificates_and_links_wait_for_a_sign_on() {
     for program in &programs {
         program.status().await.unwrap_err();
     }
+    let reset = document(json!({"password": "violet tractor marmalade"}));
+    let refusal = harness.local().put_administrator(OLGA, &reset).await.unwrap_err().to_string();
+    assert!(refusal.contains("client certificates"), "{refusal}");
+    let owner = flotilla_model::reviews::LoginName::Administrator(olga());
+    let warning = flotilla_model::grants::recreated_by_source(&harness.log.state(), &owner);
+    assert!(warning.unwrap().contains("returns enabled"));
+
+    // A lock-out by staff erases the mark that keeps the certificate out.
+    for is_enabled in [false, true] {
+        harness.local().set_administrator_enabled(OLGA, is_enabled).await.unwrap();
+    }
+    for program in &programs {
+        program.status().await.unwrap_err();
+    }
     harness.stop().await;
 }
 

@@ -164,6 +164,12 @@ pub(super) fn put_administrator(
     let password = password.or(old.as_ref().map(|row| &row.password)).ok_or(PasswordMissing)?.clone();
     if let Some(old) = &old {
         state.integrations.provisioning().check_stays(name, &old.password, &password)?;
+        crate::integrations::check_leaver_stays_out(state, name, &old.password, &password, || {
+            let all = &state.administrators;
+            let has_any = all.certificates().values().any(|row| row.owner == *name)
+                || all.api_tokens().values().any(|row| row.owner == *name);
+            Vec::from_iter(has_any.then(|| "remove their client certificates and API tokens".to_owned()))
+        })?;
     }
     let gives_up = role.is_some_and(|role| role != AdministratorRole::Administrator);
     if gives_up && old.as_ref().is_some_and(|old| state.administrators.is_last_administrator(old)) {

@@ -123,7 +123,7 @@ pub(crate) fn carried_out_with(
     note_lowered_limits(state, by, lowered);
     note_makers(state, &former, by, command);
     partners::note_delegate_lock(state, &former, &by.0.who, command);
-    crate::integrations::note_staff_lock_out(state, &by.0.who, command);
+    let removals = crate::integrations::note_staff_lock_out(state, &by.0.who, command);
     let (mut values, changes) = effect_since(state, &former, command, describer);
     match (command, &outcome) {
         (Command::Audit(RecordOperation { before, after, .. }), _) => values = [before.clone(), after.clone()],
@@ -137,7 +137,7 @@ pub(crate) fn carried_out_with(
         _ => {}
     }
     write_described(state, by, action, values, changes);
-    for disabling in crate::integrations::disabling_people(&former, command, now_ms) {
+    for disabling in crate::integrations::disabling_people(&former, command, now_ms).into_iter().chain(removals) {
         if let Err(rejection) = carried_out_with(state, describer, by, &disabling, now_ms) {
             *state = former;
             return Err(rejection);

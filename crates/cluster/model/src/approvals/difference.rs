@@ -153,11 +153,12 @@ pub fn state_after_request(state: &State, request: u64) -> Result<State, Rejecti
 }
 
 /// The number of waiting requests that are not stale. A batch of several parts is compared with its target, but not applied, which
-/// would take too long for a metric.
-pub fn approvable_count(state: &State) -> u64 {
+/// would take too long for a metric. `is_permitted` returns whether the requester could still make a request.
+pub fn approvable_count(state: &State, is_permitted: impl Fn(u64) -> bool) -> u64 {
     let waiting = state.approvals.requests.iter().filter(|(_, row)| row.status == ApprovalStatus::Waiting);
     let approvable = waiting.filter(|(id, row)| {
         super::decisions::check_still_open(state, **id).is_ok()
+            && is_permitted(**id)
             && approvable_change(state, **id, row)
                 .is_ok_and(|(change, _)| change.parts.len() > 1 || approved(state, **id).is_ok())
     });

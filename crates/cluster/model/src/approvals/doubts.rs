@@ -83,8 +83,8 @@ pub fn doubts_about_policy(state: &State) -> Vec<String> {
     doubts
 }
 
-/// The origins of a login's credentials, if four eyes depends on them.
-pub fn doubts_about_login(state: &State, login: &LoginName) -> Vec<String> {
+/// The origins of a login's credentials, if four eyes depends on them. `shown` may withhold the maker of a partner's credential.
+pub fn doubts_about_login(state: &State, login: &LoginName, shown: impl Fn(&str) -> String) -> Vec<String> {
     match login {
         LoginName::Administrator(name) => {
             let row = state.administrators.get(name).filter(|_| state.approvals.policy().is_some());
@@ -96,10 +96,10 @@ pub fn doubts_about_login(state: &State, login: &LoginName) -> Vec<String> {
         LoginName::Partner(name) => {
             let Some(row) = state.partners.login_row(name).filter(|_| guards_files(state)) else { return Vec::new() };
             let password = row.password.hash().map(|_| match &row.password_record.maker {
-                Some(maker) => format!("password is from {}", maker.name),
+                Some(maker) => format!("password is from {}", shown(&maker.name)),
                 None => "password has no recorded author".to_owned(),
             });
-            let authors: BTreeSet<_> = state.partners.ssh_keys_of(name).map(|key| key.added_by.as_str()).collect();
+            let authors: BTreeSet<_> = state.partners.ssh_keys_of(name).map(|key| shown(&key.added_by)).collect();
             password.into_iter().chain(authors.into_iter().map(|author| format!("SSH key is from {author}"))).collect()
         }
     }

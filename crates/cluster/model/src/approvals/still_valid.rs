@@ -74,9 +74,10 @@ pub fn kept_by_request(state: &State, request: u64) -> Option<Vec<String>> {
         let kept = kept_in_words(&left_by(&after, name.as_str()));
         remarks.extend(kept.map(|kept| format!("of the credentials that {name} has set, {kept}")));
         remarks.extend(remedies_after(&after, name.as_str()));
-        let is_disabled = after.administrators.get(name).is_some_and(|row| !row.enabled);
-        let former = state.administrators.get(name).filter(|_| !is_disabled);
-        remarks.extend(former.and_then(|row| crate::grants::restored_by_source(name, &row.password)));
+        remarks.extend(match after.administrators.get(name) {
+            None => crate::grants::recreated_by_source(state, &LoginName::Administrator(name.clone())),
+            Some(row) => crate::grants::restored_by_source(name, &row.password).filter(|_| row.enabled),
+        });
     }
     Some(remarks)
 }

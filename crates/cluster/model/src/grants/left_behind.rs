@@ -226,6 +226,26 @@ pub fn restored_by_source(name: &AccountName, password: &crate::Password) -> Opt
     ))
 }
 
+/// The warning for the removal of a person whom a directory or provider can create again. `former` is the state before the removal.
+pub fn recreated_by_source(former: &State, owner: &LoginName) -> Option<String> {
+    let (name, password, is_enabled) = match owner {
+        LoginName::Partner(name) => {
+            former.partners.accounts().get(name).map(|row| (name, &row.password, row.enabled))?
+        }
+        LoginName::Administrator(name) => {
+            former.administrators.get(name).map(|row| (name, &row.password, row.enabled))?
+        }
+    };
+    let source =
+        &password.directory_person().filter(|person| former.integrations.contains(&person.directory))?.directory;
+    if is_enabled && !password.is_gone() {
+        return restored_by_source(name, password);
+    }
+    Some(format!(
+        "if {source} admits the person again, {name} returns enabled, with only the credentials from {source}"
+    ))
+}
+
 /// The warning for a new password that takes a login away from its directory or provider. `former` is the state before that password.
 pub fn detached_from_source(former: &State, owner: &LoginName) -> Option<String> {
     let (name, password) = match owner {

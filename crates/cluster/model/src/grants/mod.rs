@@ -57,7 +57,7 @@ pub use invitations::{Invitation, TestFile, may_reset, offers_reset};
 pub(crate) use invitations::{cancel_links_to_former, is_contact, note_test_file, review_logins};
 pub use left_behind::{
     LeftCredential, credentials_left_by, detached_from_source, dormant_makers, is_certificate_of_leaver,
-    is_token_of_leaver, leavers_between, left_by, left_with, remedies_after, restored_by_source,
+    is_token_of_leaver, leavers_between, left_by, left_with, recreated_by_source, remedies_after, restored_by_source,
     unmatched_kept_entries,
 };
 pub(crate) use left_behind::{is_closed_after_leaver, refused_with, refuses_left_credentials};

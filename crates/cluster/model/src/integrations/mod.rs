@@ -35,7 +35,7 @@ pub use integration::Integration;
 use integration::IntegrationTerm;
 pub(crate) use integration::{check_retirable, forget_integration, restart_integration};
 pub use outages::{OutageMail, OutageNews, SiteOutage, SitePause};
-pub(crate) use people::{disabling_people, note_staff_lock_out};
+pub(crate) use people::{check_leaver_stays_out, disabling_people, note_staff_lock_out};
 pub use provisioning::{Provisioned, ProvisionedKey, ProvisionedUser, Provisioning};
 pub use rejection::IntegrationRejection;
 pub use site_slots::{SiteSlots, SlotRequest, SlotShare};

@@ -4,9 +4,9 @@
 use super::{Integrations, ProvisionedKey};
 use crate::mention::Mention;
 use crate::{
-    AccountName, ChangeSshAccess, Command, Feature, Password, PutAccount, PutIntegration, Rejection,
-    RemovalLiftsLockOut, RemoveAdministratorCertificate, RemoveIntegration, SetAdministratorEnabled, SshAccessChange,
-    State,
+    AccountName, ChangeSshAccess, Command, Feature, Password, PasswordRevivesLeaver, PutAccount, PutIntegration,
+    Rejection, RemovalLiftsLockOut, RemoveAdministratorCertificate, RemoveIntegration, SetAdministratorEnabled,
+    SshAccessChange, State,
 };
 
 impl Integrations {
@@ -25,15 +25,42 @@ impl Integrations {
     }
 }
 
+/// Refuses to make a leaver's login local while other ways in would reopen with it. `steps` returns the steps that close them.
+pub(crate) fn check_leaver_stays_out(
+    state: &State,
+    name: &AccountName,
+    old: &Password,
+    new: &Password,
+    steps: impl FnOnce() -> Vec<String>,
+) -> Result<(), Rejection> {
+    let leaver = old.directory_person().filter(|person| person.is_gone && new.directory_person().is_none());
+    let Some(leaver) = leaver.filter(|_| state.formats().has(Feature::StaffPermits)) else { return Ok(()) };
+    let steps = steps().join(", and ");
+    if steps.is_empty() {
+        return Ok(());
+    }
+    Err(PasswordRevivesLeaver { name: name.clone(), provider: leaver.directory.clone(), steps }.into())
+}
+
 /// Follows a command of `author`. If staff disable an administrator who is gone, the directory or provider must not undo that.
-pub(crate) fn note_staff_lock_out(state: &mut State, author: &str, command: &Command) {
+/// Returns the commands that remove the leaver's certificates, which would otherwise work once the row is enabled.
+pub(crate) fn note_staff_lock_out(state: &mut State, author: &str, command: &Command) -> Vec<Command> {
     let is_by_source = matches!(author.split_once(' '), Some(("directory" | "sign-on", _)));
     if let Command::Administrators(SetAdministratorEnabled { name, is_enabled: false, .. }) = command
         && !is_by_source
         && state.formats().has(Feature::StaffPermits)
+        && state.administrators.get(name).is_some_and(|row| row.password.is_gone())
     {
         state.administrators.unmark_gone(name);
+        return removing_certificates(state, name);
     }
+    Vec::new()
+}
+
+fn removing_certificates(state: &State, owner: &AccountName) -> Vec<Command> {
+    let own = state.administrators.certificates().iter().filter(|(_, row)| row.owner == *owner);
+    own.map(|(hash, _)| RemoveAdministratorCertificate { administrator: owner.clone(), fingerprint: *hash }.into())
+        .collect()
 }
 
 /// The commands that disable the people of an integration, if `command` removes it or changes its kind. The people are not marked as
@@ -53,21 +80,16 @@ pub(crate) fn disabling_people(state: &State, command: &Command, now_ms: u64) ->
     }
     let is_own = |password: &Password| password.directory_person().is_some_and(|person| person.directory == *source);
     let mut commands = Vec::new();
+    // If its owner were enabled again, a certificate would have a role that nobody stands behind.
+    for row in state.administrators.values().filter(|row| is_own(&row.password)) {
+        commands.extend(removing_certificates(state, &row.name));
+    }
     for row in state.administrators.values().filter(|row| (row.enabled || row.is_dormant) && is_own(&row.password)) {
         commands.push(Command::Administrators(SetAdministratorEnabled {
             name: row.name.clone(),
             is_enabled: false,
             now_ms,
         }));
-    }
-    // If its owner were enabled again, a certificate would have a role that nobody stands behind.
-    for (fingerprint, certificate) in state.administrators.certificates().iter() {
-        if state.administrators.get(&certificate.owner).is_some_and(|row| is_own(&row.password)) {
-            commands.push(Command::Administrators(RemoveAdministratorCertificate {
-                administrator: certificate.owner.clone(),
-                fingerprint: *fingerprint,
-            }));
-        }
     }
     let accounts = state.partners.accounts().mentioning(Mention::integration(source.as_str()));
     for row in accounts.filter(|row| is_own(&row.password)) {

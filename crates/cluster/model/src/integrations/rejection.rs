@@ -24,6 +24,8 @@ pub enum IntegrationRejection {
         steps_before_removal(*has_scim_user)
     )]
     RemovalLiftsLockOut { name: AccountName, provider: IntegrationName, has_scim_user: bool },
+    #[error("{name} has left {provider}, and a local password would let the leaver back in: first {steps}")]
+    PasswordRevivesLeaver { name: AccountName, provider: IntegrationName, steps: String },
 }
 
 /// Without SCIM, the cluster may never learn that a disabled person has left. A local password detaches the login without opening it.

@@ -42,7 +42,11 @@ pub(crate) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
     let password = password.or_else(|| command.login.as_ref().map(|_| Password::None));
     let password = password_unless_keys_only(state, password, &settings)?;
     match &old {
-        Some(old) => state.integrations.provisioning().check_stays(name, &old.password, &password)?,
+        Some(old) => {
+            state.integrations.provisioning().check_stays(name, &old.password, &password)?;
+            let steps = || steps_to_shut_out(state, name, &settings);
+            crate::integrations::check_leaver_stays_out(state, name, &old.password, &password, steps)?;
+        }
         None => crate::grants::check_account_name(state, name)?,
     }
     // Earlier releases allowed two accounts with similar names.
@@ -103,6 +107,23 @@ pub(crate) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
     let new_password_of = has_new_password.then(|| name.clone());
     FollowUpEffect::ReviewGrants { account: owner, new_password_of, former_address: address }.request(state);
     Ok(Outcome::Version(version))
+}
+
+/// The steps that close the ways into an account that outlast a new password. `settings` are its new ones.
+fn steps_to_shut_out(state: &State, name: &AccountName, settings: &[StoredSetting]) -> Vec<String> {
+    let mut steps = Vec::new();
+    if state.partners.ssh_keys_of(name).next().is_some() {
+        steps.push("remove the account's SSH keys".to_owned());
+    }
+    if state.partners.logins.belonging_to(name).any(|row| row.enabled) {
+        steps.push("disable or remove the further logins".to_owned());
+    }
+    let contact = AccountSettings::own(settings).contact().unwrap_or_default();
+    let stays = |address: &String| contact.split(['<', '>']).any(|part| part.trim().eq_ignore_ascii_case(address));
+    if let Some(address) = address_of(state, name).filter(stays) {
+        steps.push(format!("remove the contact {address}, which can get password resets and links"));
+    }
+    steps
 }
 
 /// Records the author of the login's password and mail address, if they have changed since `former`.

@@ -283,9 +283,9 @@ fn a_request_is_stale_once_its_target_its_requester_or_the_secret_has_changed() 
     });
     for meanwhile in [set("Files.replicas", 3), administrator("ada", Operator), rotation] {
         let mut state = state.clone();
-        assert_eq!(approvals::approvable_count(&state), 1);
+        assert_eq!(approvals::approvable_count(&state, |_| true), 1);
         state.apply(&meanwhile).unwrap();
-        assert_eq!(approvals::approvable_count(&state), 0);
+        assert_eq!(approvals::approvable_count(&state, |_| true), 0);
         assert_eq!(approve(&mut state, "bob", request), refused(ApprovalRefusal::Stale { request }));
         assert!(approvals::difference_of(&state, request).is_err());
     }

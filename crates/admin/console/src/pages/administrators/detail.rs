@@ -143,7 +143,9 @@ async fn act(
         AdministratorAction::Remove => {
             let state = admin.view().state;
             let row = name.parse().ok().and_then(|name| state.administrators.get(&name));
-            let returns = row.and_then(|row| row.password.directory_person()).is_some_and(|person| !person.is_gone);
+            let returns = row
+                .and_then(|row| row.password.directory_person())
+                .is_some_and(|person| state.integrations.contains(&person.directory));
             administrators::remove(admin, administer, of, IfMatch(None)).await?;
             let notice = if returns { "administrator-returns" } else { "administrator-removed" };
             return Ok(see_other(&format!("{PATH}?done={notice}:{name}")));

@@ -1,7 +1,7 @@
 //! Describes a plan: the old and new values of each changed item, and what the routes mean for their partners.
 
 use flotilla_api::{ItemAction, ItemChange, KeyChange};
-use flotilla_model::grants::{kept_credentials, kept_in_words};
+use flotilla_model::grants::{detached_from_source, kept_credentials, kept_in_words};
 use flotilla_model::reviews::LoginName;
 use flotilla_model::{
     AccountName, Integration, IntegrationName, KindPattern, SshKey, State, Step, compare_fields, routes,
@@ -135,18 +135,20 @@ impl Planner<'_> {
         }
     }
 
-    /// Names the credentials that outlast a replaced password.
+    /// Names the credentials that outlast a replaced password, and the directory or provider that it replaces.
     fn kept_at_reset(&self, original: &State, item: &Item) -> Option<String> {
         let name = AccountName::parse(&item.name)
             .ok()
             .filter(|_| matches!(item.section, Section::Accounts | Section::Logins))?;
-        if original.partners.login_row(&name)?.password.hash()?
-            == self.state.partners.login_row(&name)?.password.hash()?
-        {
+        let old = &original.partners.login_row(&name)?.password;
+        let new = self.state.partners.login_row(&name)?.password.hash()?;
+        if old.directory_person().is_none() && old.hash()? == new {
             return None;
         }
-        let kept = kept_in_words(&kept_credentials(&self.state, &LoginName::Partner(name)))?;
-        Some(format!("{item}.password: {kept}"))
+        let owner = LoginName::Partner(name);
+        let kept = kept_in_words(&kept_credentials(&self.state, &owner));
+        let remarks: Vec<_> = detached_from_source(original, &owner).into_iter().chain(kept).collect();
+        (!remarks.is_empty()).then(|| format!("{item}.password: {}", remarks.join("; ")))
     }
 
     /// Nobody can compare two armoured keys by eye.

@@ -34,6 +34,7 @@ enum EntryOwner<'a> {
 
 struct Review<'a> {
     state: &'a State,
+    scope: &'a Scope,
     rule: UnusedRule<'a>,
     now_ms: u64,
 }
@@ -52,7 +53,7 @@ pub async fn search(
 /// This blocks.
 pub(super) fn page(state: &State, scope: &Scope, query: &AccessQuery) -> Result<Page<LoginReview>, ApiError> {
     let cursor = OwnerCursor::new(state, query.cursor, query.limit)?;
-    let review = Review { state, rule: UnusedRule::of(state), now_ms: now_ms() };
+    let review = Review { state, scope, rule: UnusedRule::of(state), now_ms: now_ms() };
     let owners = owners(state, scope, query)?.into_iter();
     Ok(cursor.page(owners, |owner| entries(&review, owner, query), |entry| review.describe(entry)))
 }
@@ -96,7 +97,7 @@ fn entries<'a>(review: &Review<'a>, owner: EntryOwner<'a>, query: &AccessQuery) 
 }
 
 fn find(state: &State, scope: &Scope, query: &AccessQuery, part: &Part) -> Result<Found<LoginReview>, ApiError> {
-    let review = Review { state, rule: UnusedRule::of(state), now_ms: now_ms() };
+    let review = Review { state, scope, rule: UnusedRule::of(state), now_ms: now_ms() };
     let wanted = owners(state, scope, query)?.into_iter().flat_map(|owner| entries(&review, owner, query));
     let found = select(wanted, part, |entry, column| match column {
         "used" => SortKey::Number(review.last_used_ms(*entry).unwrap_or(0)),
@@ -231,7 +232,7 @@ impl Review<'_> {
                 .into_iter()
                 .chain(tokens)
                 .chain(certificates)
-                .chain(ways_in::of_other_people(self.state, &LoginName::Administrator(row.name.clone())))
+                .chain(ways_in::of_other_people(self.state, self.scope, &LoginName::Administrator(row.name.clone())))
                 .collect(),
             has_second_factor: all.second_factor(&row.name).is_some(),
             rights: std::iter::once(row.role.name().to_owned()).chain(file_right).chain(delegated).collect(),
@@ -260,7 +261,7 @@ impl Review<'_> {
             credentials: credentials
                 .into_iter()
                 .flatten()
-                .chain(ways_in::of_other_people(state, &LoginName::Partner(login.name().clone())))
+                .chain(ways_in::of_other_people(state, self.scope, &LoginName::Partner(login.name().clone())))
                 .chain(ways_in::without_credential(state, login, self.now_ms))
                 .collect(),
             has_second_factor: state.partners.second_factor(login.name()).is_some(),

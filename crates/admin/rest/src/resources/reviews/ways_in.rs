@@ -6,6 +6,8 @@ use flotilla_model::reviews::LoginName;
 use flotilla_model::{Login, State, approvals};
 use serde_json::Value;
 
+use crate::server::Scope;
+
 fn day(at_ms: u64) -> String {
     from_ms(at_ms).strftime("%Y-%m-%d").to_string()
 }
@@ -35,16 +37,17 @@ pub(super) fn without_credential(state: &State, login: Login<'_>, now_ms: u64) -
 }
 
 /// The credentials that a former administrator or delegate may still hold, and the origins on which four eyes depends.
-pub(super) fn of_other_people(state: &State, owner: &LoginName) -> Vec<String> {
+pub(super) fn of_other_people(state: &State, scope: &Scope, owner: &LoginName) -> Vec<String> {
+    let shown = |maker: &str| scope.shown_maker(state, owner, maker);
     let left = grants::left_with(state, owner);
     let left = left.iter().map(|left| {
         let maker = left.maker.parse().ok().and_then(|name| state.administrators.get(&name));
         let is_delegate =
             maker.is_some_and(|row| row.enabled && row.role == flotilla_model::AdministratorRole::Delegate);
         let title = if is_delegate { "its former manager" } else { "the former administrator" };
-        format!("{} from {title} {}", left.credential, left.maker)
+        format!("{} from {title} {}", left.credential, shown(&left.maker))
     });
-    left.chain(approvals::doubts_about_login(state, owner)).collect()
+    left.chain(approvals::doubts_about_login(state, owner, shown)).collect()
 }
 
 fn in_words(value: &Value) -> String {

@@ -8,6 +8,8 @@ use flotilla_api::{
     StepView,
 };
 use flotilla_model::administrators::UnitView;
+use flotilla_model::grants::left_with;
+use flotilla_model::reviews::LoginName;
 use flotilla_model::{EventId, State, TransferId};
 use serde_json::{Value, json};
 
@@ -19,6 +21,12 @@ pub(crate) trait Withhold {
 }
 
 impl Scope {
+    /// The name of the maker of a login's credential. A maker who no longer manages the login may belong to another unit.
+    pub(crate) fn shown_maker(&self, state: &State, owner: &LoginName, maker: &str) -> String {
+        let is_hidden = self.is_of_delegate() && left_with(state, owner).iter().any(|left| left.maker == maker);
+        String::from(if is_hidden { UnitView::NAME } else { maker })
+    }
+
     /// The answer without the names of other units.
     pub(crate) fn shown<T: Withhold>(&self, state: &State, mut answer: T) -> T {
         if self.is_of_delegate() {

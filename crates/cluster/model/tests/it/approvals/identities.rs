@@ -269,7 +269,7 @@ fn the_authors_of_passwords_are_named_where_four_eyes_cannot_know() {
 
     let row = format!("{:?}", state.audit.rows().values().find(|row| row.operation == "approval.approve"));
     assert!(row.contains("ada may hold the partner"), "{row}");
-    let review = |login: LoginName| approvals::doubts_about_login(&state, &login).concat();
+    let review = |login: LoginName| approvals::doubts_about_login(&state, &login, str::to_owned).concat();
     for text in [row, approvals::doubts_about_policy(&state).concat(), review(LoginName::Administrator(name("bob")))] {
         assert!(text.contains("password replaced one from ada"), "{text}");
     }

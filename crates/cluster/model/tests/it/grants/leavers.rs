@@ -144,3 +144,31 @@ fn approvers_learn_of_a_new_one_from_a_directory() {
     assert_eq!(state.queue.events().len(), mails_before + 1);
     assert!(approvals::doubts_about_policy(&state).concat().contains("groups in corp"));
 }
+
+#[test]
+fn a_local_password_revives_no_credential_of_a_leaver() {
+    let gone = Password::Directory(DirectoryPerson { directory: name("corp"), id: "1".to_owned(), is_gone: true });
+    let put = |password| {
+        Command::Partners(PutAccount(PutAccount { password: Some(password), ..PutAccount::new(name("a"), CREATED_MS) }))
+    };
+    let further = |is_enabled| {
+        let login = Some(LoginOf { account: name("a"), kind: LoginKind::Program });
+        Command::Partners(PutAccount(PutAccount {
+            login,
+            enabled: Some(is_enabled),
+            ..PutAccount::new(name("robot"), CREATED_MS)
+        }))
+    };
+    let mut state = cluster();
+    apply(&mut state, [crate::ssh::put_key("a", "k", ""), further(true), put(gone)]);
+    let reset = put(Password::Hash("new".to_owned()));
+    for (named, step) in [
+        ("SSH keys", crate::ssh::change("a", SshAccessChange::RemoveKey { fingerprint: "k".to_owned() })),
+        ("further logins", further(false)),
+        ("ann@example.org", contact("a", "Purchasing")),
+    ] {
+        assert!(state.apply(&reset).unwrap_err().to_string().contains(named), "{named}");
+        apply(&mut state, [step]);
+    }
+    apply(&mut state, [reset]);
+}
