@@ -108,6 +108,10 @@ async fn files_are_fetched_after_their_markers_arrive_and_moved_with_them() -> R
         run_job(&scene).await?;
         assert_eq!(scene.transfers(0, "alice").await?.len(), transfers, "{partner}");
     }
+    scene.run("param set Delivery.whenInDoubt deliver").await?;
+    shell(&sshd.root, "echo 77 > c.csv; touch -d yesterday c.ok").await?;
+    run_job(&scene).await?;
+    assert_eq!(scene.transfers(0, "alice").await?.len(), 7);
     assert!(events(&scene, "dead").await?.is_empty());
     Ok(())
 }

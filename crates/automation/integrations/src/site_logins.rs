@@ -31,13 +31,13 @@ const REPORT_PAUSE: Duration = Duration::from_secs(1);
 pub(crate) enum LoginTurns {
     /// A password can expire directly after a success. Logins then wait for up to [`TRUSTED_WAIT_MS`].
     AlsoAfterSuccess,
-    /// The site has no password, or gets it in every request, so that turns would limit its throughput.
+    /// The site has no password, or gets it in every request or step, so that turns would limit its throughput.
     UntilSuccess,
 }
 
 impl LoginTurns {
     pub(crate) fn of(site: &Site) -> Self {
-        if site.has_password_logins() { Self::AlsoAfterSuccess } else { Self::UntilSuccess }
+        if site.has_login_turns() { Self::AlsoAfterSuccess } else { Self::UntilSuccess }
     }
 
     /// Whether a login that has waited since `began_ms` needs no turn. A success does not expire during the wait.

@@ -84,6 +84,7 @@ impl Services {
         let mut slot = self.slot(name, caller).await?;
         let (key, row) = self.row(Integration::SITE, name)?;
         let site = self.site(name)?;
+        site.overlap_unpooled_logins(!self.log.view().state.parameters.asks_when_in_doubt());
         if caller == LoginPurpose::Step && site.check_idle_connection(&mut slot).await {
             self.check_not_held_back(&key)?;
             return Ok(site.connect_in(slot).await?);

@@ -39,7 +39,7 @@ impl Connection {
             let link = site.open(address).await?;
             Ok(Self { site: site.clone(), address: address.clone(), link, opened_at, login_time: opened_at.elapsed() })
         });
-        if site.has_password_login(address) { site.login_turns.log_in(site.timeout, login).await } else { login.await }
+        if site.has_login_turns(address) { site.login_turns.log_in(site.timeout, login).await } else { login.await }
     }
 
     pub(crate) fn is_reusable_after(&self, idle_time: Duration) -> bool {

@@ -23,7 +23,7 @@ fn is_root(name: &str) -> bool {
 
 impl FileOwnership {
     /// The reason for which a [private](Self::is_private_in) entry is left out.
-    pub const PRIVATE: &str = "its owner and mode keep it from the partner; change them, or exclude it";
+    pub const PRIVATE: &str = "its owner and mode seem to keep it from the partner; change them, or exclude it";
 
     pub fn new(user_id: u32, group_id: u32, mode: u32) -> Self {
         Self { owner: user_id.to_string(), group: group_id.to_string(), mode, is_hard_link: false }
@@ -56,7 +56,13 @@ impl FileOwnership {
 
     /// Whether this entry is closed to the partner who uses the folder. The partner's user is unknown, and may be any owner who could
     /// have made the entry, except root. If the folder too admits only root, the server does not rely on modes.
-    pub fn is_private_in(&self, folder: &Self) -> bool {
+    ///
+    /// A server with virtual users may run as root and own everything. A trusted one counts as such, unless the folder has another owner.
+    pub fn is_private_in(&self, folder: Option<&Self>, trusts_server: bool) -> bool {
+        if trusts_server && folder.is_none_or(|folder| is_root(&folder.owner) && is_root(&folder.group)) {
+            return false;
+        }
+        let Some(folder) = folder else { return self.admits_only_root() };
         let is_foreign = self.owner != folder.owner && !is_root(&folder.owner) && (folder.mode & NON_OWNERS_WRITE) == 0;
         (is_foreign && (self.mode & (GROUP_RIGHTS | OTHERS_RIGHTS)) == 0)
             || (self.admits_only_root() && !folder.admits_only_root())
@@ -93,6 +99,16 @@ mod tests {
     }
 
     #[test]
+    fn only_a_trusted_server_may_keep_the_partners_files_as_root() {
+        let file = FileOwnership::new(0, 0, 0o640);
+        for (owner, is_certain) in [(None, false), (Some(0), false), (Some(1000), true)] {
+            let folder = owner.map(|id| FileOwnership::new(id, id, 0o755));
+            assert!(file.is_private_in(folder.as_ref(), false));
+            assert_eq!(file.is_private_in(folder.as_ref(), true), is_certain);
+        }
+    }
+
+    #[test]
     fn entries_that_cannot_be_the_partners_are_left_out() {
         for (entry, folder, is_private) in [
             ("-rw------- 1 root root", "drwx------ 2 ann ann", true),
@@ -118,7 +134,7 @@ mod tests {
                     version: String::new(),
                 });
             }
-            entries.leave_out_foreign();
+            entries.leave_out_foreign(false);
             assert_eq!((entries.unusable.len(), entries.count()), (usize::from(is_private), 1), "{entry} in {folder}");
         }
     }

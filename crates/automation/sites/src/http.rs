@@ -231,7 +231,9 @@ pub(crate) fn status_error(status: StatusCode, path: &str, detail: &str) -> Site
     match status.as_u16() {
         404 | 410 => SiteError::Missing(path.into()),
         412 => SiteError::Exists(path.into()),
-        401 => SiteError::LoginRejected(format!("{text}; check the user and the secret")),
+        401 => SiteError::LoginRejected(format!(
+            "{text}; check the user and the secret, and whether simultaneous requests have locked the account"
+        )),
         407 => SiteError::LoginRejected(format!("{text}; check the proxy login")),
         403 => SiteError::Refused(format!("{text}; check the user's permissions")),
         300..=399 => {

@@ -226,11 +226,14 @@ impl Session {
                 if folders.len() > 1 && answer.as_ref().is_err_and(|error| !error.concerns_site()) {
                     answer = self.link().await?.protocol().entries(current).await;
                 }
+                let answer = match answer {
+                    Ok(entries) if self.partner_home.is_some() => {
+                        Box::pin(self.without_foreign(current, entries)).await
+                    }
+                    answer => answer,
+                };
                 match answer {
-                    Ok(mut entries) => {
-                        if self.partner_home.is_some() {
-                            entries.leave_out_foreign();
-                        }
+                    Ok(entries) => {
                         seen += entries.count();
                         check_count(seen)?;
                         let subfolders = listing.add(current, entries, recursive);
@@ -270,13 +273,8 @@ impl Session {
             check_path(folder)?;
         }
         let mut listing = Listing::default();
-        let mut entries = self.link().await?.protocol().entries(folder).await?;
-        if self.is_ftp_tree() {
-            let shown = self.link().await?.protocol().links_and_folders(folder).await?;
-            entries.links.extend(shown.links);
-            entries.ownerships.extend(shown.ownerships);
-        }
-        entries.leave_out_foreign();
+        let entries = self.link().await?.protocol().entries(folder).await?;
+        let entries = self.without_foreign(folder, entries).await?;
         listing.folders = listing.add(folder, entries, true);
         listing.files.iter_mut().for_each(|file| self.drop_ignored_time(file));
         listing.sort();

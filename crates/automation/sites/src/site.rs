@@ -81,6 +81,8 @@ pub(crate) struct SiteContext {
     pub uploads: UnfinishedUploads,
     pub ftps: FtpsQuirks,
     pub login_turns: SecretTurns,
+    /// See [`Site::overlap_unpooled_logins`].
+    overlaps_logins: AtomicBool,
     /// A request to compute a checksum has cost a connection.
     pub breaks_at_checksums: AtomicBool,
     /// The server has been given the password. Some admit a user without asking for it.
@@ -107,6 +109,7 @@ impl Site {
             uploads: UnfinishedUploads::default(),
             ftps: FtpsQuirks::default(),
             login_turns: SecretTurns::default(),
+            overlaps_logins: AtomicBool::default(),
             breaks_at_checksums: AtomicBool::default(),
             has_given_password: AtomicBool::default(),
             config,
@@ -118,10 +121,17 @@ impl Site {
         self.context.timeout
     }
 
-    /// Whether the site gets a password once for each connection, and not in every request.
-    pub fn has_password_logins(&self) -> bool {
+    /// A site that keeps no idle connections logs in for every step, so turns limit its throughput.
+    pub fn overlap_unpooled_logins(&self, is_allowed: bool) {
+        let is_unpooled =
+            self.context.config.settings.idle_timeout.as_ref().is_some_and(|time| time.duration().is_zero());
+        self.context.overlaps_logins.store(is_allowed && is_unpooled, Ordering::Relaxed);
+    }
+
+    /// Whether the site gets a password once for each connection, and such logins wait for each other.
+    pub fn has_login_turns(&self) -> bool {
         let mut addresses = self.context.config.urls.iter().filter_map(|url| SiteAddress::parse(url).ok());
-        addresses.any(|address| self.context.has_password_login(&address))
+        addresses.any(|address| self.context.has_login_turns(&address))
     }
 
     /// The connections that each of these nodes may use to move contents. A quarter of the limit is left to downloads.
@@ -250,8 +260,10 @@ impl Site {
 }
 
 impl SiteContext {
-    pub(crate) fn has_password_login(&self, address: &SiteAddress) -> bool {
-        !self.config.secret.is_empty() && matches!(address.kind.transport, SiteTransport::Tcp { .. })
+    pub(crate) fn has_login_turns(&self, address: &SiteAddress) -> bool {
+        !self.overlaps_logins.load(Ordering::Relaxed)
+            && !self.config.secret.is_empty()
+            && matches!(address.kind.transport, SiteTransport::Tcp { .. })
     }
 
     pub(crate) async fn open(self: &Arc<Self>, address: &SiteAddress) -> Result<SiteLink> {

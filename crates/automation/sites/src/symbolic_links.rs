@@ -15,15 +15,16 @@ impl FolderEntries {
     }
 
     /// Leaves out links and private entries. Links to folders are unusable already.
-    pub(crate) fn leave_out_foreign(&mut self) {
+    pub(crate) fn leave_out_foreign(&mut self, trusts_server: bool) {
         let links = self.refused_links();
         let linked = self.files.extract_if(.., |file| links.contains(&file.path));
         let why = "it is a link, which is not followed; replace a symbolic or hard link with a copy";
         self.unusable.extend(linked.map(|file| (file.path, false, why.to_owned())));
 
-        let Some(folder) = self.ownerships.get(".") else { return };
-        let is_private =
-            |name: &str| name != ".." && self.ownerships.get(name).is_some_and(|one| one.is_private_in(folder));
+        let folder = self.ownerships.get(".");
+        let is_private = |name: &str| {
+            name != ".." && self.ownerships.get(name).is_some_and(|one| one.is_private_in(folder, trusts_server))
+        };
         let files = self.files.extract_if(.., |file| is_private(&file.path)).map(|file| (file.path, false));
         let folders = self.folders.extract_if(.., |name| is_private(name)).map(|name| (name, true));
         self.unusable
@@ -53,6 +54,23 @@ impl Session {
             self.partner_home = Some(format!("{}/", home.trim_matches('/')).into());
         }
         self
+    }
+
+    /// Applies `Access.trustOldServers` to [private entries](FileOwnership::is_private_in).
+    pub fn trusting_server(mut self, is_trusted: bool) -> Self {
+        self.trusts_server = is_trusted;
+        self
+    }
+
+    /// Leaves out links and private entries. Over FTP, only `LIST` shows all links and the owners.
+    pub(crate) async fn without_foreign(&self, folder: &str, mut entries: FolderEntries) -> Result<FolderEntries> {
+        if self.is_ftp_tree() && entries.count() > 0 && entries.ownerships.is_empty() {
+            let shown = self.link().await?.protocol().links_and_folders(folder).await?;
+            entries.links.extend(shown.links);
+            entries.ownerships.extend(shown.ownerships);
+        }
+        entries.leave_out_foreign(self.trusts_server);
+        Ok(entries)
     }
 
     /// The path's folders and the path itself, from the top, if they must not be links.

@@ -7,7 +7,8 @@ use std::io::BufRead;
 
 use flotilla_text::Charset;
 
-use crate::csv_totals::{TotalRows, is_bare_summary};
+use crate::csv_shifts::ShiftSearch;
+use crate::csv_totals::TotalRows;
 use crate::rows::{Cell, Row, RowField, RowSource, Rows};
 use crate::text::{Text, is_blank, is_break};
 use crate::{COLUMNS_MAX, ROW_BYTES_MAX, ReadError, ReadPosition, ReadProblem};
@@ -27,8 +28,7 @@ pub(crate) struct CsvRows<'a> {
     /// Only names tell the header from a title.
     pub(crate) has_named_columns: bool,
     header_columns: Option<usize>,
-    /// The columns and the position of the first row that is no summary, and at least as wide as the header.
-    first_full_row: Option<(usize, ReadPosition)>,
+    pub(crate) shifts: ShiftSearch,
 }
 
 /// The place of a byte within its field.
@@ -67,13 +67,6 @@ pub(crate) fn texts_of(row: &Row) -> Vec<Cow<'_, str>> {
         .collect()
 }
 
-/// Whether the row has words only to name a total or a balance.
-fn is_summary_row(row: &Row) -> bool {
-    let texts = texts_of(row);
-    let mut labels = texts.iter().filter(|text| text.contains(char::is_alphabetic));
-    labels.next().is_some_and(|label| is_bare_summary(label)) && labels.next().is_none()
-}
-
 impl<'a> CsvRows<'a> {
     pub(crate) fn new(mut text: Text<'a>, delimiter: Option<u8>, has_decimal_comma: bool) -> Result<Self, ReadError> {
         text.begin_row()?;
@@ -94,7 +87,7 @@ impl<'a> CsvRows<'a> {
             titles: Vec::new(),
             has_named_columns: false,
             header_columns: None,
-            first_full_row: None,
+            shifts: ShiftSearch::default(),
         })
     }
 
@@ -158,22 +151,6 @@ impl<'a> CsvRows<'a> {
     fn has_other_delimiter(&self, row: &Row) -> bool {
         let fits = |other: &u8| Some(row.bytes.split(|byte| byte == other).count()) == self.header_columns;
         row.ends.len() == 1 && self.header_columns > Some(1) && DELIMITERS.iter().any(fits)
-    }
-
-    /// Some programs end every row with a delimiter. If only some rows have a surplus column, a delimiter within a field has shifted
-    /// their empty last one.
-    fn check_width(&mut self, row: &Row) -> Result<(), ReadError> {
-        let columns = row.ends.len();
-        let is_short = self.header_columns.is_none_or(|header| columns < header);
-        if is_short || self.first_full_row.is_some_and(|(usual, _)| usual == columns) || is_summary_row(row) {
-            return Ok(());
-        }
-        let Some((usual, first)) = self.first_full_row else {
-            self.first_full_row = Some((columns, row.position));
-            return Ok(());
-        };
-        let position = if columns > usual { row.position } else { first };
-        Err(ReadError::File { position, problem: ReadProblem::MoreThanHeader })
     }
 
     /// Reads the header, if the file has one, and returns the sources with numbers in place of the columns' names.
@@ -270,7 +247,9 @@ impl Rows for CsvRows<'_> {
             if last_end.is_some_and(|end| !is_blank(&row.bytes[*end..])) {
                 return Err(ReadError::File { position: row.position, problem: ReadProblem::MoreThanHeader });
             }
-            self.check_width(row)?;
+            if let Some(columns) = self.header_columns {
+                self.shifts.add(row, columns)?;
+            }
             if self.has_other_delimiter(row) {
                 return Err(ReadError::File { position: row.position, problem: ReadProblem::OtherDelimiter });
             }

@@ -60,6 +60,10 @@ pub enum ReadProblem {
     TooManyColumns,
     #[error("the row has more columns than the header; a field with a delimiter needs quotes")]
     MoreThanHeader,
+    #[error(
+        "every row has more columns than the header, and its amount looks shifted; quote fields with a delimiter, or add |all-rows to the sum"
+    )]
+    ShiftedAmounts,
     #[error("the header has no column {0:?}; check the column's name, and the settings `delimiter` and `charset`")]
     NoSuchHeader(String),
     #[error("the header has the column {0:?} twice; give its number instead")]

@@ -9,7 +9,7 @@
 //! | `xml_gaps`, `payments` | the elements that a sum would leave out |
 //! | `rows` | the fields of rows, and the conditions that choose rows |
 //! | `csv`, `records` | the rows of these formats |
-//! | `csv_totals`, `csv_outliers`, `csv_currencies`, `line_layout` | the rows that would make a sum wrong |
+//! | `csv_totals`, `csv_outliers`, `csv_currencies`, `csv_shifts`, `line_layout` | the rows that would make a sum wrong |
 //! | `remarks` | doubtful rows that do not fail the file |
 //! | `summed_rows` | the rows that went into each sum |
 //! | `error` | failures, and their positions |
@@ -17,6 +17,7 @@
 mod csv;
 mod csv_currencies;
 mod csv_outliers;
+mod csv_shifts;
 mod csv_totals;
 mod decimal;
 mod error;
@@ -155,7 +156,10 @@ impl Reading {
                 totals.iter().try_for_each(|totals| table.check_titles(totals))?;
                 let may_have_titles = !table.has_named_columns;
                 let checks = totals.map_or(RowChecks::None, |totals| RowChecks::Totals { totals, may_have_titles });
-                rows::read(&mut table, &self.wanted, &sources, checks, remarks)?
+                table.shifts = csv_shifts::ShiftSearch::new(&self.wanted, &sources, remarks.is_lenient);
+                let tallies = rows::read(&mut table, &self.wanted, &sources, checks, remarks)?;
+                table.shifts.finish(remarks)?;
+                tallies
             }
             FileFormat::Records { length_bytes: None } => rows::read(
                 &mut records::Lines(text::Text::new(input, self.charset)?),

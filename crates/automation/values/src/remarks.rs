@@ -12,6 +12,7 @@ pub(crate) enum RowRemark {
     PossibleSummary,
     PossibleBalance,
     PossiblyJoined,
+    PossiblyShifted,
     PossibleTitle,
     OtherCurrency,
 }
@@ -53,6 +54,7 @@ impl RowRemarks {
                 RowRemark::PossibleSummary => "counted, but worded like a total or a balance",
                 RowRemark::PossibleBalance => "counted, but unlike the other entries",
                 RowRemark::PossiblyJoined => "read as one record, but may hold several",
+                RowRemark::PossiblyShifted => "has more columns than the header, so its fields may be shifted",
                 RowRemark::PossibleTitle => "counted from here, with any titles",
                 RowRemark::OtherCurrency => "mentions another currency, and the sum converts no amounts",
             };

@@ -27,6 +27,9 @@ async fn steps_share_one_login_unless_the_idle_timeout_is_zero() -> Result<()> {
     for (idle_timeout, logins) in [(None, 1), (Some("0s".parse().unwrap()), 9)] {
         let (_sshd, relay, site) = start().await?;
         let site = Site::new(changed(site, |site| site.settings.idle_timeout = idle_timeout))?;
+        assert!(site.has_login_turns());
+        site.overlap_unpooled_logins(true);
+        assert_eq!(site.has_login_turns(), logins == 1);
         for (name, length) in [("a", 0), ("b", 1000), ("c", 3_000_000)] {
             let sent = TestFile::new(name, length).send(&site.connect().await?).await?;
             assert!(site.connect().await?.list("", false).await?.contains(&sent));

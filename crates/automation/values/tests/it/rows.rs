@@ -88,3 +88,25 @@ fn an_empty_last_column_does_not_hide_a_shifted_row() {
     check(CSV, "", "a=sum(b)", "a,b,c\ny,10.00,\nx,1,234.50,\n", &format!("! line 3: {shifted}"));
     check(CSV, "", "a=sum(b)", "a,b\nx,1,\ny,4,\nTotal,5\n", "5");
 }
+
+#[test]
+fn rows_that_are_all_shifted_fail_if_their_numbers_show_it() {
+    check(CSV, "", "a=sum(b)", "a,b,c\nx,1,234.50,\ny,2,000.00,\n", "! line 2: every row has more columns");
+    check(CSV, "", "a=sum(c)", "a,b,c,d\nAcme, Inc,4712,5000.00,\n", "! line 2: every row has more columns");
+    check(CSV, "", "a=sum(b)|all-rows", "a,b,c\nx,3,234.50,\n", "3");
+    check(CSV, "", "a=sum(b)", "a,b,c\nx,1.25,234.50,\n", "1.25");
+}
+
+#[test]
+fn a_lenient_reading_fails_uneven_rows_only_if_a_shift_can_change_the_sum() {
+    for (file, is_read, is_named) in [
+        ("a,b,c\nx,1,rent,\ny,4,fuel\n", true, true),
+        ("a,b,c\nx,1,rent,\ny,4,fuel,\n", true, false),
+        ("a,b,c\nx,1,234.50,\n", true, true),
+        ("a,b,c\nx,1,234.50,\ny,4,\n", false, false),
+    ] {
+        let mut remarks = flotilla_values::RowRemarks::lenient();
+        let read = crate::reading(CSV, "", "a=sum(b)").read_with_remarks(&mut file.as_bytes(), &mut remarks);
+        assert_eq!((read.is_ok(), remarks.in_words().is_some()), (is_read, is_named), "{file}");
+    }
+}

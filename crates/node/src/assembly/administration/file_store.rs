@@ -55,11 +55,12 @@ impl AdministratorsFiles {
     async fn session(&self, site: &IntegrationName) -> Result<Session, ApiError> {
         let connected = self.services.connect(site.as_str(), LoginPurpose::Step).await;
         let session = connected.map_err(|error| at_site(site, error))?;
-        if session.hides_links() && !flotilla_model::migration::trusts_old_servers(&self.partners.state()) {
+        let is_trusted = flotilla_model::migration::trusts_old_servers(&self.partners.state());
+        if session.hides_links() && !is_trusted {
             return Err(at_site(site, "this kind of site hides links that a partner may have made")
                 .remedy("use SFTP, or set Access.trustOldServers if the folders have no such links"));
         }
-        Ok(session)
+        Ok(session.trusting_server(is_trusted))
     }
 
     /// The download checks that the file has not changed meanwhile, and its checksum if the site offers one.

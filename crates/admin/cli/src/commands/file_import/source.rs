@@ -185,7 +185,7 @@ pub(super) fn of_folder(root: &Path, selection: Selection) -> Result<SourceTree>
             }
         };
         let of_folder = root.join(&folder).metadata().ok().as_ref().map(ownership);
-        let is_private = |facts: &Metadata| of_folder.as_ref().is_some_and(|one| ownership(facts).is_private_in(one));
+        let is_private = |facts: &Metadata| ownership(facts).is_private_in(of_folder.as_ref(), false);
         for entry in entries {
             let name = entry.file_name();
             let origin = format!("{folder}{}{}", if folder.is_empty() { "" } else { "/" }, name.to_string_lossy());

@@ -15,8 +15,8 @@ const POSSIBLY_UNREADABLE: &str =
     "listed as empty, as an unreadable folder can be without MLSD; if you expect files, ask the partner";
 const POSSIBLY_LINKED: &str =
     "another folder lists the same name, size and time; if one is a link, add it to `exclude`";
-const STALE_MARKER: &str =
-    "its marker is older, and belongs to an earlier file: the partner must write the marker again";
+const STALE_MARKER: &str = "its marker is older, and may belong to an earlier file: have the partner write it again, or replace `marker` with `stable_for`";
+const OLDER_MARKER: &str = "may be incomplete: its marker is older, and has released an earlier file";
 /// A file that has waited this long for a new marker needs an operator.
 const MARKER_WAIT_MS: u64 = 3_600_000;
 
@@ -38,6 +38,8 @@ pub(super) struct Choice<'a> {
     pub known: &'a FetchedFiles,
     /// The folder at the site to which fetched files are moved.
     pub archive: Option<&'a str>,
+    /// A healthy partner may keep one marker for good, or copy it with its old time. So only a cluster that asks waits for a new one.
+    pub awaits_new_markers: bool,
 }
 
 fn split(path: &str) -> (&str, &str) {
@@ -142,20 +144,25 @@ impl Choice<'_> {
             let is_stored = self.known.stored(file).is_some();
             let marker = self.marker_of(&file.path);
             let present = marker.clone().filter(|marker| listing.find(marker).is_some());
+            // A file is known by its contents if a download changes its time.
+            let has_usable_time = || self.known.row(&file.path).is_none_or(|row| row.checksum != Some(row.version));
+            let used =
+                present.as_ref().filter(|marker| !is_stored && used_markers.contains(*marker) && has_usable_time());
+            let unmarked_ms = used.and_then(|marker| time_after_marker(file, listing.find(marker)?));
             if self.temporary.contain(name) {
                 tally.note(&file.path, "a temporary name");
             } else if marker.is_some() && present.is_none() && !is_stored {
                 tally.note(&file.path, "its marker is not there yet");
-            } else if !is_stored
-                && let Some(used) = present.as_ref().filter(|marker| used_markers.contains(*marker))
-                && let Some(written_ms) = listing.find(used).and_then(|marker| time_after_marker(file, marker))
-            {
+            } else if let Some(written_ms) = unmarked_ms.filter(|_| self.awaits_new_markers) {
                 if now_ms().saturating_sub(written_ms) < MARKER_WAIT_MS {
                     tally.note(&file.path, STALE_MARKER);
                 } else {
                     tally.fail(&file.path, STALE_MARKER, false);
                 }
             } else if disposes || !is_stored {
+                if unmarked_ms.is_some() {
+                    tally.doubt(&file.path, OLDER_MARKER);
+                }
                 // Empty files of one name are common in separate folders.
                 if !is_stored && file.length > 0 && listing.possibly_linked.contains(&file.path) {
                     tally.doubt(&file.path, POSSIBLY_LINKED);

@@ -36,10 +36,24 @@ fn differ_by_date(one: &str, other: &str) -> bool {
     one != other && shape(one) == shape(other) && parts.all(|(left, right)| left == right || is_date(left))
 }
 
-/// A bin may give a file the time of its deletion, as Samba's does with `recycle:touch_mtime`. A later file is the partner's own.
-fn may_date_from_move(modified_ms: Option<u64>, left_ms: u64) -> bool {
+/// The evidence that a download is a fetched file in another folder, from weak to strong.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum CopySign {
+    /// The file is stored, and named in the run's result.
+    Possible,
+    TimeOfMove,
+    SameVersion,
+}
+
+/// A bin may give a file the time of its deletion, as Samba's does with `recycle:touch_mtime`. A partner may as well fill several
+/// folders with equal files, so only a cluster that asks allows for a wrong clock.
+fn sign_of_time(modified_ms: Option<u64>, left_ms: u64, fate: RemoteFate, asks: bool) -> Option<CopySign> {
     const CLOCK_DIFFERENCE_MS_MAX: u64 = 3_600_000;
-    modified_ms.is_none_or(|at_ms| at_ms <= left_ms + CLOCK_DIFFERENCE_MS_MAX)
+    const DELETION_MS_MAX: u64 = 10_000;
+    let is_of_deletion =
+        fate == RemoteFate::Deleted && modified_ms.is_some_and(|at_ms| at_ms.abs_diff(left_ms) <= DELETION_MS_MAX);
+    let sign = if asks || is_of_deletion { CopySign::TimeOfMove } else { CopySign::Possible };
+    modified_ms.is_none_or(|at_ms| at_ms <= left_ms + CLOCK_DIFFERENCE_MS_MAX).then_some(sign)
 }
 
 impl Fetching<'_> {
@@ -60,45 +74,51 @@ impl Fetching<'_> {
     }
 
     /// Whether a file with the same name and contents was fetched from another folder, and has left that folder.
-    pub(super) async fn is_moved_copy(&self, download: &Downloaded<'_>) -> Result<bool, StepFailure> {
+    pub(super) async fn sign_of_copy(&self, download: &Downloaded<'_>) -> Result<Option<CopySign>, StepFailure> {
         if download.stored.length == 0 || matches!(download.after, After::Gone) {
-            return Ok(false);
+            return Ok(None);
         }
         let path = &download.file.path;
         let version = version_of(download.file, download.stored.sha256);
         if self.known.mark(copy_mark(download)) == Some(download.stored.sha256) {
-            return Ok(true);
+            return Ok(Some(CopySign::SameVersion));
         }
-        let Some(twins) = self.known.paths_with(download.stored.sha256) else { return Ok(false) };
+        // A step for the file's own folder shows that the folder is no bin.
+        let touched = hash(&format!("touched {}", download.stored.sha256));
+        if self.step.recursive && self.known.mark(copy_mark(download)) == Some(touched) {
+            return Ok(Some(CopySign::TimeOfMove));
+        }
+        let Some(twins) = self.known.paths_with(download.stored.sha256) else { return Ok(None) };
         // The partner provides this file in several folders.
         let is_known_here = twins.contains(&hash(path));
         let has_version = |path: &str| self.known.row(path).is_some_and(|row| row.version == version);
         if is_known_here && has_version(path) {
-            return Ok(false);
+            return Ok(None);
         }
         let (parent, name) = path.rsplit_once('/').unwrap_or(("", path.as_str()));
         // Samba numbers the files of one name in its bin.
         let name = name.strip_prefix("Copy #").and_then(|rest| rest.split_once(" of ")).map_or(name, |(_, name)| name);
-        let is_copy = self.listed_folders.get().into_iter().flatten().any(|folder| {
+        let asks = self.run.state().parameters.asks_when_in_doubt();
+        let sign_in = |folder: &String| {
             let origin = if folder.is_empty() { name.to_owned() } else { format!("{folder}/{name}") };
             // A deletion puts no file into another day's folder, but the partner may carry an undeleted one over.
             let is_daily = || self.known.was_deleted(&origin) && differ_by_date(folder, parent);
-            let is_touched = || {
-                !is_known_here
-                    && !differ_by_date(folder, parent)
-                    && self
-                        .latest_row(&origin)
-                        .is_some_and(|row| may_date_from_move(download.file.modified_ms, row.since_ms))
-            };
-            twins.contains(&hash(&origin))
-                && self.had_left(&origin)
-                && !is_daily()
-                && (has_version(&origin) || is_touched())
-        });
-        if is_copy {
-            self.mark_copy(download).await?;
+            if !twins.contains(&hash(&origin)) || !self.had_left(&origin) || is_daily() {
+                return None;
+            }
+            if has_version(&origin) {
+                return Some(CopySign::SameVersion);
+            }
+            let row = self.latest_row(&origin).filter(|_| !is_known_here && !differ_by_date(folder, parent))?;
+            sign_of_time(download.file.modified_ms, row.since_ms, row.fate, asks)
+        };
+        let sign = self.listed_folders.get().into_iter().flatten().filter_map(sign_in).max();
+        match sign {
+            Some(CopySign::SameVersion) => self.mark_copy(download).await?,
+            Some(CopySign::TimeOfMove) => self.set_mark(copy_mark(download), touched).await?,
+            Some(CopySign::Possible) | None => {}
         }
-        Ok(is_copy)
+        Ok(sign)
     }
 
     /// Keeps later runs from storing this version from this path.
@@ -132,12 +152,18 @@ impl Fetching<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::{differ_by_date, may_date_from_move};
+    use super::{CopySign, RemoteFate, differ_by_date, sign_of_time};
 
     #[test]
     fn a_file_that_was_written_long_after_a_deletion_is_no_copy_in_a_bin() {
-        assert!(may_date_from_move(Some(61_000), 1000));
-        assert!(!may_date_from_move(Some(7_200_000), 1000));
+        for (modified_ms, asks, sign) in [
+            (2000, false, Some(CopySign::TimeOfMove)),
+            (61_000, false, Some(CopySign::Possible)),
+            (61_000, true, Some(CopySign::TimeOfMove)),
+            (7_200_000, true, None),
+        ] {
+            assert_eq!(sign_of_time(Some(modified_ms), 1000, RemoteFate::Deleted, asks), sign);
+        }
     }
 
     #[test]

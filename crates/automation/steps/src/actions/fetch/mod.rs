@@ -305,6 +305,7 @@ impl Fetching<'_> {
                     temporary: files::temporary_names(state),
                     known: &known,
                     archive,
+                    awaits_new_markers: state.parameters.asks_when_in_doubt(),
                 };
                 choice.among(&listing, &mut counted)
             });

@@ -11,6 +11,7 @@ use flotilla_sites::{Presence, RemoteFile, Session, readable};
 
 use super::super::StepFailure;
 use super::Fetching;
+use super::copies::CopySign;
 use super::known::{hash, listed_version, version_of};
 use super::losses::{FETCHED_ELSEWHERE, OpenDownload};
 use super::mailboxes::REPEAT_HELD;
@@ -23,6 +24,9 @@ const UNDECIDED: &str = "a file with this name, size and time was fetched before
                          remove the file at the site, or rename it there if it is new";
 const MOVED: &str = "the same file was fetched from another folder: if this folder is a recycle bin or an archive, \
                      add it to `exclude`; if the file is new, rename it at the site";
+const TOUCHED: &str = "an equal file was fetched from another folder: add this folder to `exclude`; \
+                       unless it is a recycle bin or an archive, fetch it in a step without `recursive`";
+const POSSIBLY_MOVED: &str = "may be a duplicate: an equal file has left another folder. Add recycle bins to `exclude`";
 const FORMER: &str = "the account has fetched the same file from a former site or address, a former folder or a paused schedule, \
                       so it stays at the site; if you need it again, upload it to the account";
 const LINKED: &str = "the same file was fetched under another path: add the link's name to `exclude`; \
@@ -46,6 +50,7 @@ enum Novelty {
         may_be_duplicate: bool,
         /// Only the time or the metadata differ from the last version.
         has_same_contents: bool,
+        may_be_moved: bool,
     },
     /// The download has consumed a message with the stored contents. A person decides whether it is due twice.
     RepeatedMessage,
@@ -178,12 +183,14 @@ impl Fetching<'_> {
             if self.may_be_from_former_address(download) {
                 return Ok(Novelty::Undecided(UNDECIDED));
             }
-            if self.is_moved_copy(download).await? {
-                return Ok(Novelty::Undecided(MOVED));
-            }
+            let may_be_moved = match self.sign_of_copy(download).await? {
+                Some(CopySign::SameVersion) => return Ok(Novelty::Undecided(MOVED)),
+                Some(CopySign::TimeOfMove) => return Ok(Novelty::Undecided(TOUCHED)),
+                sign => sign.is_some(),
+            };
             let has_same_contents =
                 self.row(file).is_some_and(|row| row.is_repeated_by(sha256, download.stored.length));
-            return Ok(Novelty::New { version, may_be_duplicate: false, has_same_contents });
+            return Ok(Novelty::New { version, may_be_duplicate: false, has_same_contents, may_be_moved });
         };
         let earlier = if row.version == sha256 { Some(sha256) } else { self.checksum_of(row).await? };
         if earlier == Some(sha256) {
@@ -202,7 +209,7 @@ impl Fetching<'_> {
             return Ok(Novelty::Undecided(UNDECIDED));
         }
         // The cluster would ignore a second file with the row's version.
-        Ok(Novelty::New { version: sha256, may_be_duplicate, has_same_contents: false })
+        Ok(Novelty::New { version: sha256, may_be_duplicate, has_same_contents: false, may_be_moved: false })
     }
 
     fn storing(&self, download: &Downloaded<'_>, version: Sha256) -> Command {
@@ -282,11 +289,14 @@ impl Fetching<'_> {
                 tally.doubt(path, REPEAT_HELD);
                 download.blob
             }
-            Novelty::New { may_be_duplicate, has_same_contents, .. } => {
+            Novelty::New { may_be_duplicate, has_same_contents, may_be_moved, .. } => {
                 tally.fetched.push(path.clone());
                 if *has_same_contents {
                     let is_held = self.run.state().holds_repeated_fetches(&self.run.work.event);
                     tally.doubt(path, if is_held { SAME_CONTENTS_HELD } else { SAME_CONTENTS });
+                }
+                if *may_be_moved {
+                    tally.doubt(path, POSSIBLY_MOVED);
                 }
                 if *may_be_duplicate {
                     tally.doubt(path, "may be a duplicate: the checksum of the earlier file is no longer known");

@@ -100,13 +100,14 @@ impl StepRun<'_> {
         }
         let state = self.state();
         let home = flotilla_model::migration::old_home_of(&state, &event.account);
-        if home.is_some() && session.hides_links() && !flotilla_model::migration::trusts_old_servers(&state) {
+        let is_trusted = flotilla_model::migration::trusts_old_servers(&state);
+        if home.is_some() && session.hides_links() && !is_trusted {
             return Err(StepFailure::permanent(
                 "this kind of site hides links that a partner may have made in the old home; \
                  use SFTP, or set Access.trustOldServers if the homes have no such links",
             ));
         }
-        Ok(session.refusing_links(home.unwrap_or_default()))
+        Ok(session.refusing_links(home.unwrap_or_default()).trusting_server(is_trusted))
     }
 
     /// Records in the cluster whether the site has responded. Over HTTPS, only a request can show that.

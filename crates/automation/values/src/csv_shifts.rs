@@ -1,0 +1,91 @@
+//! Empty columns beyond the header. Some programs end rows with a delimiter, but a delimiter within a field has the same effect if the
+//! last column is empty. It also moves the amount, or a part of it, to the right.
+
+use crate::csv::texts_of;
+use crate::csv_totals::is_bare_summary;
+use crate::remarks::{RowRemark, RowRemarks};
+use crate::rows::{Row, RowSource};
+use crate::wanted::{Function, Wanted};
+use crate::{ReadError, ReadPosition, ReadProblem};
+
+/// Looks at the rows that are no summary, and at least as wide as the header.
+#[derive(Default)]
+pub(crate) struct ShiftSearch {
+    /// The columns of the sums, each with whether its sum takes all rows.
+    summed: Vec<(usize, bool)>,
+    is_lenient: bool,
+    columns_min: Option<usize>,
+    /// The columns and the position of the widest row.
+    widest: Option<(usize, ReadPosition)>,
+    /// The same among the rows that have a number where a shift would put the amount.
+    widest_suspect: Option<(usize, ReadPosition)>,
+    /// A row lacks the form of `1,234.50`: a whole number as its amount, and then one with cents.
+    has_plain_row: bool,
+}
+
+fn is_figure(text: &str) -> bool {
+    let digits = text.trim_matches(['-', '+']);
+    digits.contains(|one: char| one.is_ascii_digit())
+        && digits.chars().all(|one| one.is_ascii_digit() || ".,' ".contains(one))
+}
+
+fn has_cents(text: &str) -> bool {
+    let is_split = |(whole, cents): (&str, &str)| cents.len() == 2 && !whole.contains('.');
+    is_figure(text) && text.rsplit_once(['.', ',']).is_some_and(is_split)
+}
+
+impl ShiftSearch {
+    pub(crate) fn new(wanted: &[Wanted], sources: &[RowSource], is_lenient: bool) -> Self {
+        let sums = wanted.iter().zip(sources).filter(|(one, _)| one.function == Function::Sum);
+        let summed = sums.filter_map(|(one, source)| Some((source.span()?.0, one.takes_all_rows))).collect();
+        Self { summed, is_lenient, ..Self::default() }
+    }
+
+    /// Fails if the rows end differently. A lenient search fails only if that can change a sum.
+    pub(crate) fn add(&mut self, row: &Row, header_columns: usize) -> Result<(), ReadError> {
+        let columns = row.ends.len();
+        if columns < header_columns || (columns == header_columns && self.columns_min == Some(columns)) {
+            return Ok(());
+        }
+        let texts = texts_of(row);
+        let mut labels = texts.iter().filter(|text| text.contains(char::is_alphabetic));
+        if labels.next().is_some_and(|label| is_bare_summary(label)) && labels.next().is_none() {
+            return Ok(());
+        }
+
+        let behind = |column: usize| texts.iter().skip(column + 1).take(columns - header_columns);
+        let is_split = |column: usize| {
+            behind(column).any(|text| has_cents(text))
+                && is_figure(&texts[column])
+                && !texts[column].contains(['.', ','])
+        };
+        self.has_plain_row |= !self.summed.iter().any(|(column, takes_all)| !takes_all && is_split(*column));
+        let wider = |known: Option<(usize, ReadPosition)>| {
+            known.filter(|(most, _)| *most >= columns).or(Some((columns, row.position)))
+        };
+        self.columns_min = Some(self.columns_min.map_or(columns, |least| least.min(columns)));
+        self.widest = wider(self.widest);
+        if self.summed.iter().any(|(column, _)| behind(*column).any(|text| is_figure(text))) {
+            self.widest_suspect = wider(self.widest_suspect);
+        }
+        match self.if_uneven(if self.is_lenient { self.widest_suspect } else { self.widest }) {
+            Some(position) => Err(ReadError::File { position, problem: ReadProblem::MoreThanHeader }),
+            None => Ok(()),
+        }
+    }
+
+    fn if_uneven(&self, row: Option<(usize, ReadPosition)>) -> Option<ReadPosition> {
+        row.filter(|(columns, _)| Some(*columns) > self.columns_min).map(|(_, position)| position)
+    }
+
+    /// If all rows are shifted alike, only their numbers can show it.
+    pub(crate) fn finish(&self, remarks: &mut RowRemarks) -> Result<(), ReadError> {
+        let suspect = self.widest_suspect.map(|(_, position)| position);
+        let Some(position) = suspect.or(self.if_uneven(self.widest)) else { return Ok(()) };
+        if !self.is_lenient && !self.has_plain_row {
+            return Err(ReadError::File { position, problem: ReadProblem::ShiftedAmounts });
+        }
+        remarks.add(RowRemark::PossiblyShifted, position);
+        Ok(())
+    }
+}
