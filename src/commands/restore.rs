@@ -33,6 +33,9 @@ pub(super) async fn run(arguments: &RestoreArguments, format: Format) -> Result<
     super::root_key::tell(&options.place);
     report.archive.unopened_data_keys.iter().for_each(|number| remark(&lost_key_warning(*number)));
     let made = &report.made;
+    if let (Format::Json, Some(warning)) = (format, &made.follow_up.clock_warning) {
+        remark(warning);
+    }
     let text = format!(
         "Node {} of the new cluster {} was created from the backup.\n\n{}\n\n{}\n\n{}",
         made.node,
@@ -72,7 +75,9 @@ pub(super) fn next_steps(made: &FirstNode) -> String {
         lines.push(format!("Warning: {warning}.\n"));
     }
     if let Some(warning) = &follow_up.clock_warning {
-        lines.push(format!("Warning: {warning}. After a correction, repeat this command with an empty folder.\n"));
+        let when = if follow_up.is_isolated { " when the isolation ends" } else { "" };
+        lines
+            .push(format!("Warning: {warning}{when}. After a correction, repeat this command with an empty folder.\n"));
     }
     if let Some(prefix) = &follow_up.former_object_prefix {
         lines.push(format!(

@@ -196,6 +196,15 @@ async fn a_recovery_beside_the_working_cluster_is_refused() -> Result<()> {
     let attempt = Attempt { old: copy, ..Attempt::prepare(&mut scene)? };
     assert!(attempt.findings(&["--dry-run"])?["warnings"].to_string().contains("still works"));
     assert!(!attempt.findings(&["--dry-run", "--stopped"])?["warnings"].to_string().contains("still works"));
+
+    // A clock that is far ahead is reported before anything is written, and again with the next steps.
+    for (flag, warnings) in [("--dry-run", 1), ("--yes", 2)] {
+        let folder = scene.cluster.dir.join("ahead");
+        let mut command = Command::new(env!("CARGO_BIN_EXE_flotilla"));
+        command.args(attempt.arguments(&folder, &["--stopped", flag])).envs(crate::clocks::clock_off_by("+60d")?);
+        let ended = command.output()?;
+        assert_eq!(String::from_utf8_lossy(&ended.stdout).matches("correct it FIRST").count(), warnings, "{ended:?}");
+    }
     attempt.refuses(&["--yes"], "still works")
 }
 

@@ -293,7 +293,7 @@ pub struct Done {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub still_valid: Vec<String>,
     /// After an administrator was disabled, removed or demoted: the closed logins, and the commands that replace credentials.
-    /// After a change of an account: its closed logins.
+    /// After a change of an account: its closed logins. After the end of an isolation: a warning if the original was not asked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub remedies: Vec<String>,
     /// After a release: the other deliveries of the same run that are still held, by their events.

@@ -70,7 +70,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
     Need {
         name: "libfaketime",
         source: Source::Debian(&[file("/usr/lib/*/faketime/libfaketime.so.1", "faketime")]),
-        tests: &[cluster(&["clocks::"])],
+        tests: &[cluster(&["clocks::", "recover::a_recovery_beside", "reserve::hand_over::a_closed_site_stays"])],
     },
     // Privileges.
     Need { name: "network namespaces", source: Source::Right(Right::Networks), tests: &[CABLES, CHAOS, LINKS, DRILL] },

@@ -76,7 +76,9 @@ pub(super) async fn run(command: ProcessingCommand, format: Format) -> Result<()
             if was_isolated && !yes && may_ask() {
                 confirm("End the isolation? This copy will then send files to the original cluster's receivers.")?;
             }
-            call(client.start_transaction_manager(node).await)?;
+            for remedy in call(client.start_transaction_manager(node).await)?.remedies {
+                remark(&remedy);
+            }
             if was_isolated {
                 remark(
                     "the isolation has ended: this cluster now uses the sites, databases and other systems of its original",

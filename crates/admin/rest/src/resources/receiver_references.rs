@@ -95,7 +95,7 @@ impl DoubtfulStep<'_> {
         let naming = Naming::of(change, self.files.len());
         let first_number = state.runs.step_progress(event.id, index).first_number;
         if let Some(pattern) = naming.counter().filter(|_| first_number.is_none()) {
-            return vec![self.reference("name pattern", pattern, None)];
+            return self.name_patterns(&pattern);
         }
         let lookups = Lookups::of(state, event);
         let values =
@@ -124,6 +124,15 @@ impl DoubtfulStep<'_> {
         }
         let changes = earlier.iter().filter_map(StepChange::of).filter(|one| !matches!(one, StepChange::Send(_)));
         let patterns = changes.filter_map(|change| Naming::of(&change, 1).counter());
-        patterns.map(|pattern| self.reference("name pattern", pattern, None)).collect()
+        patterns.flat_map(|pattern| self.name_patterns(&pattern)).collect()
+    }
+
+    /// The number is unknown, so the operator needs each file's path to compare its contents.
+    fn name_patterns(&self, pattern: &str) -> Vec<ReceiverReference> {
+        let mut files: Vec<_> = self.files_in_doubt().into_iter().map(|(_, file)| Some(file)).collect();
+        if files.is_empty() {
+            files.push(None);
+        }
+        files.into_iter().map(|file| self.reference("name pattern", pattern.to_owned(), file)).collect()
     }
 }

@@ -92,10 +92,14 @@ pub(super) fn check_recovered(state: &State) -> Result<(), ApiError> {
     Ok(())
 }
 
-/// Only the restored node, which has the lowest id, knows the members of the original cluster.
-async fn check_original_stopped(admin: &Admin) -> Result<(), ApiError> {
-    let Some(first) = admin.view().state.members.values().map(|member| member.id).min() else { return Ok(()) };
-    admin.ask(first, NodeRequest::CheckOriginal).await.map(drop)
+/// The restored node has the lowest id, and remembers earlier answers. Returns a warning if the original cannot be asked.
+async fn check_original_stopped(admin: &Admin) -> Result<Option<String>, ApiError> {
+    let first = admin.view().state.members.values().filter(|member| member.is_full()).map(|member| member.id).min();
+    let Some(first) = first.filter(|_| recovery::knows_original(&admin.view().state)) else {
+        let warning = "the original cluster was not asked, because this copy has no record of its nodes: if it still works, stop it now";
+        return Ok(Some(warning.to_owned()));
+    };
+    admin.ask(first, NodeRequest::CheckOriginal).await.map(|_| None)
 }
 
 pub async fn start(
@@ -111,12 +115,14 @@ pub async fn start(
     }
 
     check_recovered(&admin.fresh_view().await?.state)?;
-    if is_isolated {
-        check_original_stopped(&admin).await?;
-    }
+    let warning = if is_isolated { check_original_stopped(&admin).await? } else { None };
     let started = set(&admin, &caller, operation, false).await?;
     match recovery::end_of_isolation(&admin.fresh_view().await?.state, &caller.name, now_ms()) {
-        Some(command) => Ok(done(&admin.change(&caller, command).await?)),
+        Some(command) => {
+            let mut ended = done(&admin.change(&caller, command).await?);
+            ended.remedies.extend(warning);
+            Ok(ended)
+        }
         None => Ok(started),
     }
 }

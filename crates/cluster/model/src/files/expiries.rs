@@ -102,6 +102,12 @@ pub(crate) fn expire_files(state: &mut State) -> Vec<Activity> {
     deletions
 }
 
+/// The number of files that are deleted once the time is `now_ms`.
+pub(crate) fn count_expired_files(state: &State, now_ms: u64) -> usize {
+    let due = state.files.expiries.iter().take_while(|(key, _)| key.0 <= now_ms);
+    due.filter(|(key, expiry)| is_still_kept(state, key, expiry)).count()
+}
+
 /// Gives a restored file the expiry that it had at the old site.
 pub(crate) fn restore_expiry(state: &mut State, key: ExpiryKey, event: EventId) {
     if let Some(arrived_ms) = state.file(&key.2, &key.3).map(|stored| stored.arrived_ms) {

@@ -66,7 +66,9 @@ pub(crate) use entries::{
     add_folder, check_new_folder, check_room_of, date_folder, keeping, make_folder, note_download, remove_folder,
     replace,
 };
-pub(crate) use expiries::{ExpiryKey, FileExpiry, expire_after, expire_files, prolong_expiries, restore_expiry};
+pub(crate) use expiries::{
+    ExpiryKey, FileExpiry, count_expired_files, expire_after, expire_files, prolong_expiries, restore_expiry,
+};
 pub use file::{FileRecord, TIME_MAX_MS, Usage};
 pub use folder::{Entry, Folder, FolderRecord};
 pub(crate) use folder::{Extent, FolderMode, OwnedBlobWalk, Walk};

@@ -66,6 +66,12 @@ answers! {
     bypasses_gate: unchanged,
 }
 
+/// The answers that differ if pending steps are held.
+pub(super) fn answer_without_waiver(state: &mut State, gap: &Gap, report: &mut RecoveryReport) {
+    schedules(state, gap, report);
+    runs(state, gap, report);
+}
+
 fn unchanged(_: &mut State, _: &Gap, _: &mut RecoveryReport) {}
 
 fn if_unplanned(forget: fn(&mut State)) -> impl Fn(&mut State, &Gap, &mut RecoveryReport) {

@@ -7,13 +7,17 @@ use super::notes::read_note;
 use super::numbers::start_of_new_counter;
 use crate::formats::Feature;
 use crate::parameter_names::COUNTER_GAP;
-use crate::{AccountName, NoSuchAccount, NumberUsed, Outcome, Rejection, State};
+use crate::{AccountName, EventId, EventRecord, EventState, NoSuchAccount, NumberUsed, Outcome, Rejection, State};
 
 const DAY_MS: u64 = 86_400_000;
 /// This many days of use include the end of a month.
 const DAYS_MAX: usize = 31;
 /// Each recovery adds one range of estimated numbers. Beyond this limit, the oldest ranges are joined.
 const RANGES_MAX: usize = 16;
+/// A step that waits for a counter checks it again within this time.
+const RECHECK_MS_MAX: u64 = 60_000;
+/// The waiting events that one correction examines. The others wake by their timers.
+const EXAMINED_MAX: usize = 10_000;
 
 type CounterKey = (AccountName, String);
 
@@ -141,6 +145,9 @@ pub(super) fn set_counter(state: &mut State, correction: &CounterCorrection) -> 
         return Err(NumberUsed { last: row.last_used }.into());
     }
 
+    if is_counter_held(state, account, pattern) {
+        wake_waiting_steps(state, account);
+    }
     row.is_estimated = false;
     if *allows_replacing {
         row.estimated.clear();
@@ -148,6 +155,19 @@ pub(super) fn set_counter(state: &mut State, correction: &CounterCorrection) -> 
     state.recovery.counters.insert(key, row);
     state.runs.continue_counter(account, pattern, next - 1);
     Ok(Outcome::Done)
+}
+
+/// A step that waits for something else only checks it early. Retries and delayed events keep their times.
+fn wake_waiting_steps(state: &mut State, account: &AccountName) {
+    let since_ms = state.clock_ms();
+    let may_wait = |event: &EventRecord| event.account == *account && event.attempt > 0 && event.failures == 0;
+    let soon =
+        state.queue.index().waiting.iter().take_while(|(at_ms, _)| *at_ms <= since_ms.saturating_add(RECHECK_MS_MAX));
+    let ids = soon.take(EXAMINED_MAX).map(|(_, id)| *id);
+    let woken: Vec<EventId> = ids.filter(|id| state.queue.events().get(id).is_some_and(may_wait)).collect();
+    for id in woken {
+        state.queue.set_event_state(id, |event| event.state = EventState::Ready { since_ms });
+    }
 }
 
 impl super::Recovery {

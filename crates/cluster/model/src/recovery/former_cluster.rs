@@ -31,3 +31,19 @@ pub fn lineage(state: &State) -> u128 {
 pub(super) fn note_former_cluster(state: &mut State, former: &FormerCluster) {
     append_restore_note(state, parameter_names::FORMER_CLUSTERS, &former.to_string());
 }
+
+/// Whether the latest recovery has assumed that the former cluster has done nothing since.
+pub fn runs_pending_steps(state: &State) -> bool {
+    former_clusters(state).last().is_some_and(|former| !former.holds_steps)
+}
+
+/// Takes that assumption back, and returns the cluster. `None` if there was no such assumption.
+pub(super) fn doubt_latest_cluster(state: &mut State) -> Option<FormerCluster> {
+    let mut earlier: Vec<_> = former_clusters(state).collect();
+    let latest = FormerCluster { holds_steps: true, ..earlier.pop().filter(|one| !one.holds_steps)? };
+    state.parameters.unset_without_history(parameter_names::FORMER_CLUSTERS);
+    for former in earlier.iter().chain([&latest]) {
+        note_former_cluster(state, former);
+    }
+    Some(latest)
+}

@@ -49,6 +49,11 @@ pub fn original_members(state: &State) -> OriginalMembers {
     original
 }
 
+/// A copy that release 0.10 has made has no record of its original.
+pub fn knows_original(state: &State) -> bool {
+    state.parameters.effective(parameter_names::ORIGINAL_MEMBERS, None).is_some()
+}
+
 /// Fails if the cluster is isolated, so that nodes may only contact each other.
 pub fn check_contact(state: &State) -> Result<(), Isolated> {
     if state.is_isolated() { Err(Isolated) } else { Ok(()) }

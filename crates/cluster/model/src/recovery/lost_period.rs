@@ -28,7 +28,7 @@ pub(crate) struct LostPeriod {
     pub(crate) left_ms: u64,
     pub(crate) continued_ms: u64,
     pub(crate) last_transfer: TransferId,
-    last_event: EventId,
+    pub(super) last_event: EventId,
     /// The cluster's own transfers follow this id.
     #[serde(default)]
     pub(super) last_skipped: u64,
@@ -154,15 +154,20 @@ pub(super) fn note_lost_period(state: &mut State, gap: &Gap) {
         let last_skipped = super::numbers::skipped_id(&state.header, gap, state.header.last_transfer);
         let period =
             LostPeriod { last_skipped, left_ms, continued_ms, last_transfer: state.last_transfer(), last_event };
-        write_note(state, LOST_PERIOD, &period);
-        state.parameters.unset_without_history(RESUMED_FETCHES);
-
-        let left_ms = guards_doubt(state).map_or(left_ms, |earlier| earlier.left_ms);
-        write_note(state, GUARDS_DOUBT, &GuardsDoubt { left_ms, continued_ms });
+        begin_doubts(state, period);
     }
     if gap.waivers.trusts_guards {
         state.parameters.unset_without_history(GUARDS_DOUBT);
     }
+}
+
+pub(super) fn begin_doubts(state: &mut State, period: LostPeriod) {
+    let LostPeriod { left_ms, continued_ms, .. } = period;
+    write_note(state, LOST_PERIOD, &period);
+    state.parameters.unset_without_history(RESUMED_FETCHES);
+
+    let left_ms = guards_doubt(state).map_or(left_ms, |earlier| earlier.left_ms);
+    write_note(state, GUARDS_DOUBT, &GuardsDoubt { left_ms, continued_ms });
 }
 
 /// The original cluster may have worked for as long as its copy was isolated, or was not started. Waivers stay in force.

@@ -49,8 +49,10 @@ pub use counters::{CounterCorrection, daily_counter_use, estimated_counters, is_
 pub use estimated_names::has_estimated_number;
 pub use fetches::{LostFetches, UNFETCHED_MAX, is_first_fetch, lost_fetches};
 pub(crate) use fetches::{resume_fetch, take_fetch_doubt};
-pub use former_cluster::{former_cluster_of, lineage};
-pub use isolation::{Isolated, OriginalMembers, check_contact, end_of_isolation, isolated_since_ms, original_members};
+pub use former_cluster::{former_cluster_of, lineage, runs_pending_steps};
+pub use isolation::{
+    Isolated, OriginalMembers, check_contact, end_of_isolation, isolated_since_ms, knows_original, original_members,
+};
 pub(crate) use late_changes::expire_staged_contents;
 pub(crate) use late_changes::unstage;
 pub(crate) use late_files::LateRun;
@@ -82,7 +84,7 @@ pub(crate) use repeated_uploads::{
 pub use report::{Consequence, Effect, RecoveryReport, Way, latest_report};
 pub use restore_point::restore_gaps_ms;
 pub use restored::NewHome;
-pub use routine::{Waivers, report_after_late_files};
+pub use routine::{Waivers, report_after_late_files, withdraw_waivers};
 
 /// The record of a restore of late files, and the use of the counters.
 #[derive(Clone, Default)]

@@ -151,7 +151,7 @@ pub fn reason_for_holding(state: &State, event: EventId) -> &'static str {
             "the reserve was promoted by force: the old site may have carried out the step"
         }
         None if state.recovery.late.doubts.contains(&event) => {
-            "the old site had this file too, and may have carried out the step before the reserve was promoted"
+            "the original cluster had this file too, and may have carried out the step"
         }
         _ => FormerCluster::DOUBT,
     }

@@ -1,10 +1,10 @@
 //! The one routine by which a cluster continues from a past state. See `docs/design/recovery.md`.
 
-use super::answers::{answer_for_each_subject, count_waiting_work};
+use super::answers::{answer_for_each_subject, answer_without_waiver, count_waiting_work};
 use super::copied_disks::has_finished_upgrade;
-use super::former_cluster::{lineage, note_former_cluster};
+use super::former_cluster::{doubt_latest_cluster, lineage, note_former_cluster};
 use super::isolation::set_isolated;
-use super::lost_period::{lost_period, note_lost_period};
+use super::lost_period::{LostPeriod, begin_doubts, lost_period, note_lost_period};
 use super::pending_steps::{hold_pending_steps, release_leases};
 use super::postponed::report_unprotected_work;
 use super::report::{Effect, RecoveryReport, Way};
@@ -94,6 +94,33 @@ pub(super) fn continue_from_the_past(
     Ok(node)
 }
 
+/// Holds what a forced promotion has let run, because its old site has worked since. Unlike a restore, a promotion cannot be repeated.
+/// This may only be called before the new cluster has a log.
+pub fn withdraw_waivers(state: &mut State) -> Result<(), Rejection> {
+    let promotion = super::promotions(state).pop().ok_or(Rejection::ConditionFailed)?;
+    let mut report = super::latest_report(state).ok_or(Rejection::ConditionFailed)?;
+    let Some(former) = doubt_latest_cluster(state) else { return Ok(()) };
+    let gap = Gap { way: report.way, waivers: Waivers::default(), now_ms: report.continued_ms };
+    let period = LostPeriod {
+        left_ms: report.left_ms,
+        continued_ms: report.continued_ms,
+        last_transfer: promotion.last_transfer,
+        last_event: former.last_event,
+        last_skipped: state.header.last_transfer,
+    };
+
+    begin_doubts(state, period);
+    finish_upgrade_if_needed(state, &gap, &mut report)?;
+    answer_without_waiver(state, &gap, &mut report);
+    hold_pending_steps(state, promotion.node, former.left_ms);
+    crate::outcomes::hold_inherited_answers(state);
+
+    report.consequences.retain(|line| !matches!(line.effect, Effect::Waived | Effect::Held));
+    count_waiting_work(state, &mut report);
+    report.store(state);
+    Ok(())
+}
+
 /// Whether a route, a schedule or an open run delivers or fetches files. A run keeps its steps when its route changes.
 fn exchanges_files(state: &State) -> bool {
     let exchanges = |step: &Step| step.passes_file_on() || matches!(step, Step::Action { kind: ActionKind::Fetch, .. });
@@ -141,6 +168,10 @@ fn catch_up_with_the_time(state: &mut State, gap: &Gap, report: &mut RecoveryRep
             "events whose lifetime has ended",
             "publish them again",
         );
+
+        let expired = crate::files::count_expired_files(state, gap.now_ms);
+        let text = "files whose retention has ended by this host's clock";
+        report.add(Effect::Cancelled, "expired-files", expired, text, "check the clock before you continue");
     }
 
     set_isolated(state, is_isolated);

@@ -288,3 +288,17 @@ fn files_are_held_while_the_clocks_contradict_a_confirmed_jump() {
     apply(&mut state, [Command::SetClockDoubt { doubt: Some(ClockDoubt::Ahead), now_ms: WRONG_MS + 1000 }]);
     assert!(judged(&mut state, "a", "again", 7, by_contents()).contains("clock confirm"));
 }
+
+#[test]
+fn a_restore_reports_the_files_that_expire_by_its_clock() {
+    for (days, is_stopped, count) in [(0, false, None), (2, false, Some(1)), (2, true, None)] {
+        let mut state = cluster(vec![action(ActionKind::Afterwards)]);
+        let kept = arrives(&mut state, "kept", 1);
+        keep_for_a_day(&mut state, kept);
+        let now_ms = state.clock_ms() + days * DAY_MS;
+        state.settle(&NewHome { now_ms, is_stopped, ..crate::restored::home(false) }).unwrap();
+
+        let lines = recovery::latest_report(&state).unwrap().consequences;
+        assert_eq!(lines.iter().find(|line| line.subject == "expired-files").map(|line| line.count), count);
+    }
+}

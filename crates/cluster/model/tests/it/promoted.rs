@@ -194,3 +194,24 @@ fn the_stored_lists_keep_their_form() {
     assert_eq!(serde_json::to_string(&recovery::promotion_notices(&state)).unwrap(), PROMOTIONS);
     assert_eq!(serde_json::to_string(&recovery::old_nodes(&state)).unwrap(), OLD_NODES);
 }
+
+#[test]
+fn withdrawn_waivers_leave_the_holds_of_a_promotion_without_them() {
+    let former = with_reserve(at_work());
+    let expected = promoted(&former, true, &[]);
+    let mut waived = site(&former, true, &[]);
+    waived.waivers.runs_pending_steps = true;
+    let mut state = former.clone();
+    state.promote(&waived).unwrap();
+    assert!(recovery::runs_pending_steps(&state));
+
+    for _ in 0..2 {
+        recovery::withdraw_waivers(&mut state).unwrap();
+        state.check_invariants().unwrap();
+        assert_eq!(recovery::latest_report(&state), recovery::latest_report(&expected));
+        for note in [parameter_names::FORMER_CLUSTERS, parameter_names::LOST_PERIOD, parameter_names::GUARDS_DOUBT] {
+            let value = |state: &State| state.parameters.effective(note, None).unwrap().value.clone();
+            assert_eq!(value(&state), value(&expected));
+        }
+    }
+}

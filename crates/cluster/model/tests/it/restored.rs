@@ -320,3 +320,25 @@ fn a_restored_node_awaits_the_certificate_of_the_company() {
     assert!(!trust::awaits_company_certificate(&state, node));
     assert!(state.parameters.effective(parameter_names::AWAITED_CERTIFICATE, None).is_none());
 }
+
+#[test]
+fn setting_a_held_counter_ends_the_wait_of_steps_but_not_of_retries() {
+    let waiting = WorkEnd::Waiting { reason: "number".to_owned(), delay_ms: 60_000 };
+    let postponed = WorkEnd::Postponed { reason: "busy".to_owned(), delay_ms: 60_000 };
+    for (end, expected) in [(waiting, "ready"), (postponed, "waiting")] {
+        let mut state = three_nodes();
+        state.apply(&state.use_formats(Release::newest(), "ada", state.clock_ms())).unwrap();
+        let name = "Delivery.whenInDoubt".to_owned();
+        let ask = ParameterChange { name, node: None, value: Some("ask".to_owned()), expected_version: None };
+        for command in
+            [Command::set_parameter(ask, "ada".to_owned(), CREATED_MS), from_copies(1), stored("a", "x", 1, 1)]
+        {
+            state.apply(&command).unwrap();
+        }
+        let event = claimed(&mut state, 1, 1)[0];
+        ended(&mut state, event, end);
+
+        state.apply(&set_counter(100, false)).unwrap();
+        assert_eq!(state_name(&state, event), expected);
+    }
+}

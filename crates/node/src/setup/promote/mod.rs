@@ -175,10 +175,11 @@ impl PromotionPlan {
         let report = PromotionFile { promotion: promotion.clone(), findings: &findings };
         dir.write_versioned(&dir.promotion_file(), REPORT_VERSION, &report)?;
         let identity = Identity { cluster_id: promotion.cluster.clone(), seeds: Vec::new(), ..identity.clone() };
-        switch::decide(dir, &identity)?;
         if findings.is_forced {
-            OriginalCluster::of_promotion(&data.replayed.state).leave_note(dir)?;
+            let runs_pending_steps = options.safeguards.waivers.runs_pending_steps;
+            OriginalCluster::of_promotion(&data.replayed.state, runs_pending_steps).leave_note(dir)?;
         }
+        switch::decide(dir, &identity)?;
         finish_promotion(dir)?;
         Ok((promotion, findings))
     }

@@ -13,6 +13,7 @@ use flotilla_consensus::{BeginError, PeerAddress, begin_with_state};
 use flotilla_model::{NodeId, State};
 
 use crate::data_dir::{DataDir, DataDirError, Identity};
+use crate::setup::restore::OriginalCluster;
 
 /// The new log while the old one still exists.
 const STAGED: &str = "promoted";
@@ -43,6 +44,7 @@ pub(crate) fn finish_promotion(dir: &DataDir) -> Result<(), DataDirError> {
     let Some(identity) = dir.read_versioned::<Identity>(&dir.promoting_file(), Identity::FORMAT_VERSION)? else {
         if raft.join(STAGED).is_dir() {
             dir.remove(&dir.promotion_file())?;
+            OriginalCluster::remove_note(dir)?;
             fs::remove_dir_all(raft.join(STAGED)).map_err(wrong)?;
         }
         return Ok(());
@@ -131,11 +133,13 @@ mod tests {
             }
             dir.write_json(&dir.identity_file(), &identity(own_cluster)).unwrap();
             fs::write(dir.promotion_file(), "{}").unwrap();
+            OriginalCluster::of_promotion(&State::default(), false).leave_note(&dir).unwrap();
             if is_decided {
                 fs::write(dir.promoting_file(), MARKER).unwrap();
             }
             finish_promotion(&dir).unwrap();
             assert_eq!(dir.promotion_file().exists(), is_decided);
+            assert_eq!(dir.root().join("original.json").exists(), is_decided);
             assert_eq!(files_in(&dir.raft()).unwrap(), expected.map(PathBuf::from), "{files:?}");
             assert_eq!(fs::read_dir(dir.raft()).unwrap().count(), 2, "{files:?}");
             let newest = files.iter().rev().find(|file| file.ends_with("origin")).unwrap();

@@ -31,6 +31,7 @@ use tokio::runtime::Handle;
 use self::folders::OldFolder;
 use self::objects::ObjectStores;
 use super::preflight;
+use super::promote::host_clock;
 use super::restore::{
     FirstNode, Inheritance, RestoreError, RestoreOptions, Room, Unfinished, add_unrecorded_losses, bytes_below,
     protected_store, settle,
@@ -190,6 +191,7 @@ impl Recovery {
         let room = Room::at(&place.dir, data_bytes);
         let mut findings = Findings::of(&self.survivor, &replayed, &inventory, &self.kept_secrets(), room);
         findings.warnings.extend(refusal.as_ref().map(ToString::to_string));
+        findings.warnings.extend(host_clock::warning(&state, now_ms()));
         let mut report = self.inheritance(state.clone(), &inventory, &findings).preview(&self.options.new_node)?;
         add_findings(&mut report, &findings);
         Ok(RecoveryPlan { findings, report, recovery: self, state, inventory, stores, data_bytes })

@@ -31,7 +31,7 @@ pub struct FollowUp {
     /// Set if guarded files are held, because the memory of `guard` steps lacks the later ones.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub guard_warning: Option<String>,
-    /// Set if the host's clock is far ahead of the state. Nothing expires in an isolated copy, so it has no such warning.
+    /// Set if the host's clock is far ahead of the state. In an isolated copy, the harm comes when the isolation ends.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub clock_warning: Option<String>,
     /// Edges that serve the new cluster only after `edge take-over`.
@@ -62,7 +62,7 @@ impl FollowUp {
             counters,
             counter_warnings,
             guard_warning: None,
-            clock_warning: host_clock::warning(state, now_ms).filter(|_| !options.is_stopped),
+            clock_warning: host_clock::warning(state, now_ms),
             edges: edges.map(|(name, _)| name.to_string()).collect(),
             former_object_prefix: (!state.contents.objects().is_empty())
                 .then(|| format!("{:032x}/", state.cluster().id)),

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use super::RestoreOptions;
 use crate::addresses;
-use crate::data_dir::{DataDir, DataDirError};
+use crate::data_dir::{DataDir, DataDirError, Identity};
 use crate::succession::{Proofs, ask};
 
 /// Generous, because a primary that is only slow must not count as lost.
@@ -41,6 +41,9 @@ pub(crate) struct OriginalCluster {
     /// The members are asked at the end of the isolation, instead of at the first start.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_for_isolated_copy: bool,
+    /// A working original ends the waivers instead of the start, because the node has to run for its notices to stop the old cluster.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_for_promotion: bool,
 }
 
 /// The service manager must not repeat this start, because one attempt would meet the original during an election or a restart.
@@ -79,6 +82,7 @@ impl OriginalCluster {
             runs_pending_steps: false,
             was_seen_working: false,
             is_for_isolated_copy: false,
+            is_for_promotion: false,
         }
     }
 
@@ -87,9 +91,8 @@ impl OriginalCluster {
         Self { runs_pending_steps, is_for_isolated_copy: options.is_stopped, ..Self::of(state) }
     }
 
-    /// A promoted node asks nobody, because it has to run for its notices to stop the old cluster.
-    pub(in crate::setup) fn of_promotion(state: &State) -> Self {
-        Self { members: Vec::new(), ..Self::of(state) }
+    pub(in crate::setup) fn of_promotion(state: &State, runs_pending_steps: bool) -> Self {
+        Self { runs_pending_steps, is_for_promotion: true, ..Self::of(state) }
     }
 
     /// Finds a member that has a primary or knows of a promoted reserve, or else an unknown node at a member's address. `dir` may have
@@ -129,27 +132,50 @@ impl OriginalCluster {
         dir.write_versioned(&note_file(dir), FORMAT_VERSION, self)
     }
 
+    pub(in crate::setup) fn remove_note(dir: &DataDir) -> Result<(), DataDirError> {
+        dir.remove(&note_file(dir))
+    }
+
     /// Refuses the first start of a restored node while the original works. It may have worked until now, so the lost period ends here.
     pub(crate) async fn check_stopped(dir: &DataDir, pki: &Store) -> anyhow::Result<()> {
         let Some(original) = dir.read_versioned::<Self>(&note_file(dir), FORMAT_VERSION)? else { return Ok(()) };
         if original.is_for_isolated_copy {
             return Ok(());
         }
-        original.check(dir, &pki.load_secrets()?, &[]).await?;
+        let secrets = pki.load_secrets()?;
+        if !original.is_for_promotion {
+            original.check(dir, &secrets, &[]).await?;
+        } else if original.runs_pending_steps && original.find_working(dir, &secrets, &[]).await.is_some() {
+            let log_folder = dir.raft();
+            tokio::task::spawn_blocking(move || withdraw_waivers(&log_folder)).await??;
+            tracing::warn!(
+                "the old site runs again, so pending steps, schedules and guarded files are held despite --run-pending-steps"
+            );
+        }
 
         let now_ms = now_ms();
         if original.restored_ms.is_none_or(|at_ms| now_ms > at_ms.saturating_add(PROMPT_START_MS)) {
             let log_folder = dir.raft();
             tokio::task::spawn_blocking(move || extend_lost_period(&log_folder, now_ms)).await??;
         }
-        Ok(dir.remove(&note_file(dir))?)
+        Ok(Self::remove_note(dir)?)
     }
 
     /// Refuses the end of an isolation while the original works. The note stays, because the isolation may still fail to end.
     pub(crate) async fn check_for_copy(dir: &DataDir, secrets: &SecretSet, copy: &State) -> anyhow::Result<()> {
-        let Some(original) = dir.read_versioned::<Self>(&note_file(dir), FORMAT_VERSION)? else { return Ok(()) };
+        let Some(original) = Self::of_copy(dir, copy)? else { return Ok(()) };
         let own_addresses: Vec<_> = copy.members.values().map(|member| member.mesh_address.as_str()).collect();
         original.check(dir, secrets, &own_addresses).await
+    }
+
+    /// A node that has joined the copy has no note, and reads the state. On the restored node, a deleted note waives the question.
+    fn of_copy(dir: &DataDir, copy: &State) -> Result<Option<Self>, DataDirError> {
+        if let Some(note) = dir.read_versioned(&note_file(dir), FORMAT_VERSION)? {
+            return Ok(Some(note));
+        }
+        let has_joined = dir.read_json::<Identity>(&dir.identity_file())?.is_some_and(|own| !own.seeds.is_empty());
+        let runs_pending_steps = recovery::runs_pending_steps(copy);
+        Ok(has_joined.then(|| Self { runs_pending_steps, is_for_isolated_copy: true, ..Self::of(copy) }))
     }
 
     async fn check(&self, dir: &DataDir, secrets: &SecretSet, own_addresses: &[&str]) -> anyhow::Result<()> {
@@ -168,6 +194,16 @@ fn extend_lost_period(log_folder: &Path, now_ms: u64) -> Result<(), BeginError> 
     amend_first_state(&disk, |state| recovery::extend_lost_period(state, now_ms))
 }
 
+fn withdraw_waivers(log_folder: &Path) -> anyhow::Result<()> {
+    let disk: Arc<dyn Disk> = Arc::new(DirectoryDisk::open(log_folder)?);
+    let mut withdrawn = Ok(());
+    amend_first_state(&disk, |state| {
+        let mut next = state.clone();
+        withdrawn = recovery::withdraw_waivers(&mut next).map(|()| *state = next);
+    })?;
+    Ok(withdrawn?)
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
@@ -176,6 +212,18 @@ mod tests {
 
     const GOLDEN_V1: &str =
         r#"{"format_version":1,"cluster_id":"0000000000000000000000000000002a","members":[[2,"two.example:7000"]]}"#;
+
+    #[test]
+    fn only_a_node_that_has_joined_a_copy_asks_without_a_note() {
+        let folder = tempfile::tempdir().unwrap();
+        let dir = DataDir::new(folder.path());
+        for seeds in [vec![], vec![json!({"node": 2, "mesh_address": "two.example:7000"})]] {
+            let identity =
+                json!({"format_version": 1, "cluster_id": "2a", "cluster_name": "", "node": 3, "seeds": seeds});
+            dir.write_json(&dir.identity_file(), &identity).unwrap();
+            assert_eq!(OriginalCluster::of_copy(&dir, &State::default()).unwrap().is_none(), seeds.is_empty());
+        }
+    }
 
     #[test]
     fn the_note_keeps_its_first_format() {
@@ -197,6 +245,7 @@ mod tests {
         let sample = json!({
             "format_version": 1, "cluster_id": "0000000000000000000000000000002a", "members": [[2, "two.example:7000"]],
             "restored_ms": 9, "runs_pending_steps": true, "was_seen_working": true, "is_for_isolated_copy": true,
+            "is_for_promotion": true,
         });
         let folder = tempfile::tempdir().unwrap();
         let dir = DataDir::new(folder.path());
