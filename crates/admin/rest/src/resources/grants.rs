@@ -141,7 +141,7 @@ async fn invite(
         .grants
         .invitation_of(&account, &login)
         .ok_or_else(|| ApiError::not_found(format!("{login} was removed")))?;
-    Ok(web::Json(describe(&state, id, grant)))
+    Ok(web::Json(describe(&state, &scope, id, grant)))
 }
 
 async fn list(
@@ -163,7 +163,7 @@ async fn list(
                 && query.purpose.as_deref().is_none_or(|purpose| grant.purpose.name() == purpose)
                 && (!query.open || grant.status(now_ms) == GrantStatus::Open)
         });
-        let items: Vec<_> = rows.by_ref().take(limit).map(|(id, grant)| describe(&state, *id, grant)).collect();
+        let items: Vec<_> = rows.by_ref().take(limit).map(|(id, grant)| describe(&state, &scope, *id, grant)).collect();
         let next_cursor = rows.next().and(items.last()).map(|row| row.id);
         Page { items, next_cursor }
     };
@@ -182,7 +182,7 @@ async fn show(
 ) -> Result<web::Json<GrantView>, ApiError> {
     let state = admin.view().state;
     let id = GrantId(*id);
-    Ok(web::Json(describe(&state, id, find(&state, &scope, id)?)))
+    Ok(web::Json(describe(&state, &scope, id, find(&state, &scope, id)?)))
 }
 
 async fn revoke(
@@ -197,7 +197,7 @@ async fn revoke(
     Ok(response)
 }
 
-fn describe(state: &State, id: GrantId, grant: &Grant) -> GrantView {
+fn describe(state: &State, scope: &Scope, id: GrantId, grant: &Grant) -> GrantView {
     let event =
         grant.mail_event.and_then(|event| state.queue.events().get(&event)).filter(|_| grant.mailed_ms.is_none());
     let mail = match event.map(|event| &event.state) {
@@ -213,7 +213,7 @@ fn describe(state: &State, id: GrantId, grant: &Grant) -> GrantView {
         account: grant.account.to_string(),
         login: grant.purpose.login().map(ToString::to_string),
         to: grant.recipient.clone(),
-        made_by: grant.maker.clone(),
+        made_by: scope.shown_grant_maker(state, grant),
         status: grant.status(now_ms()).name().to_owned(),
         created_at: from_ms(grant.created_ms),
         expires_at: from_ms(grant.expires_ms),

@@ -61,7 +61,7 @@ async fn list(
     let query = query.into_inner();
     let found = move || {
         let mut rows = matching(&state, &scope, &query);
-        let items: Vec<_> = rows.by_ref().take(limit).map(|row| describe(&state, row)).collect();
+        let items: Vec<_> = rows.by_ref().take(limit).map(|row| describe(&state, &scope, row)).collect();
         let next_cursor = rows.next().and(items.last()).map(|row| row.id);
         Page { items, next_cursor }
     };
@@ -83,7 +83,7 @@ pub async fn search(
             "expires" => SortKey::Number(grant.expires_ms),
             _ => SortKey::Number(id.0),
         });
-        found.map(|row| describe(&state, row))
+        found.map(|row| describe(&state, &scope, row))
     };
     web::block(found).await.map_err(|error| ApiError::internal(error.to_string()))
 }
@@ -100,7 +100,7 @@ async fn show(
     id: web::Path<u64>,
 ) -> Result<web::Json<LinkView>, ApiError> {
     let state = admin.view().state;
-    Ok(web::Json(describe(&state, find(&state, *id, &scope)?)))
+    Ok(web::Json(describe(&state, &scope, find(&state, *id, &scope)?)))
 }
 
 pub async fn revoke(
@@ -140,7 +140,7 @@ pub async fn create(
     let committed = admin.change(&caller, Command::Grants(GrantCommand::AddLink(Box::new(new)))).await?;
     let Outcome::Version(id) = committed.outcome else { return Err(ApiError::internal("the link has no number")) };
     let state = admin.latest_view().await.state;
-    Ok(web::Json(describe(&state, find(&state, id, &Scope::All)?)))
+    Ok(web::Json(describe(&state, &Scope::All, find(&state, id, &Scope::All)?)))
 }
 
 pub async fn renew(
@@ -163,7 +163,7 @@ pub async fn renew(
     let state = admin.latest_view().await.state;
     for id in ids {
         if let Some((GrantEnd::Renewed(new), _)) = state.grants.get(&id).and_then(|grant| grant.end) {
-            result.renewed.push(describe(&state, find(&state, new.0, &Scope::All)?));
+            result.renewed.push(describe(&state, &Scope::All, find(&state, new.0, &Scope::All)?));
         }
     }
     Ok(web::Json(result))
@@ -238,7 +238,7 @@ fn subject_of(state: &State, account: &AccountName, request: &LinkRequest) -> Re
     request.files.iter().map(version).collect::<Result<_, _>>().map(NewLinkSubject::Files)
 }
 
-fn describe(state: &State, listed: Listed<'_>) -> LinkView {
+fn describe(state: &State, scope: &Scope, listed: Listed<'_>) -> LinkView {
     let (id, grant, link) = listed;
     let status = grant.status(now_ms());
     let obstacle = matches!(status, GrantStatus::Open | GrantStatus::Suspended)
@@ -254,7 +254,7 @@ fn describe(state: &State, listed: Listed<'_>) -> LinkView {
         id: id.0,
         account: grant.account.to_string(),
         to: grant.recipient.clone(),
-        made_by: grant.maker.clone(),
+        made_by: scope.shown_grant_maker(state, grant),
         status: status.name().to_owned(),
         can_be_revoked: grant.is_running(now_ms()) || grant.is_suspended(),
         obstacle: obstacle.flatten().map(|refusal| refusal.to_string()),

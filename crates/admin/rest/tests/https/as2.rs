@@ -195,3 +195,26 @@ async fn a_risky_cipher_is_saved_with_a_warning() {
     }
     harness.stop().await;
 }
+
+#[actix_web::test]
+async fn a_leavers_local_password_names_the_as2_partners_and_ssh_certificates_that_reopen() {
+    use flotilla_model::{Command, DirectoryPerson, Integration, Password, PutAccount, PutIntegration};
+    let (harness, client) = with_partner().await;
+    let key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGN1R44E09Pz/HoLS8y5N4E0+vpUrVds9hh2g5DFoFlM";
+    client.set_parameter("Sftp.certificateAuthorities", Some(key), None).await.unwrap();
+    let now_ms = crate::harness::NOW_MS;
+    let source = || "people".parse().unwrap();
+    let integration = Integration { kind: Integration::SIGN_ON.to_owned(), ..Integration::default() };
+    harness.log.apply(Command::from(PutIntegration { name: source(), integration, expected_version: None, now_ms }));
+
+    for (is_gone, new) in [(false, PASSWORD), (true, "violet tractor marmalade")] {
+        let password = Some(Password::Directory(DirectoryPerson { directory: source(), id: "1".to_owned(), is_gone }));
+        let put = PutAccount { password, ..PutAccount::new("shop".parse().unwrap(), now_ms) };
+        harness.log.apply(Command::Partners(PutAccount(put)));
+        let done = client.put_account("shop", &document(json!({"password": new})), None).await.unwrap();
+        for named in ["AS2 partner shop", "SSH certificate for shop"] {
+            assert_eq!(done.remedies.concat().contains(named), is_gone, "{done:?}");
+        }
+    }
+    harness.stop().await;
+}

@@ -157,3 +157,44 @@ async fn a_route_that_mails_links_warns_while_links_are_off() {
     assert!(warning.unwrap().contains("Links.enabled"));
     harness.stop().await;
 }
+
+#[actix_web::test]
+async fn the_keys_invitations_and_links_of_a_moved_partner_withhold_its_former_manager() {
+    let harness = on_time().await;
+    let root = harness.local();
+    let mail = MAIL.replace("[parameters]", "[parameters]\n\"Links.enabled\" = \"true\"");
+    let scanner = "[scanners.av]\nurls = [\"icap://127.0.0.1:1/avscan\"]\n";
+    root.apply_configuration(&file(&format!("{mail}{scanner}"))).await.unwrap();
+    for group in ["corp", "retail"] {
+        root.put_group(group, &document(json!({})), None).await.unwrap();
+    }
+    let ann = json!({
+        "password": PASSWORD, "contact": "ann@example.org", "groups": ["corp"], "links": "all", "hold_until_scanned": "av",
+    });
+    root.put_account("ann", &document(ann), None).await.unwrap();
+    let dora = json!({"password": PASSWORD, "role": "delegate", "groups": ["retail"]});
+    root.put_administrator("dora", &document(dora)).await.unwrap();
+    let uwe = json!({"password": PASSWORD, "role": "administrator", "handles_files": true});
+    root.put_administrator("uwe", &document(uwe)).await.unwrap();
+    let [uwe, dora] = ["uwe", "dora"].map(|name| harness.with_password(name, PASSWORD));
+
+    // Only administrators make links, so Uwe becomes a delegate afterwards.
+    let request = document(json!({"account": "ann", "to": "bo@example.org", "request_into": "/"}));
+    let link = uwe.create_link(&request).await.unwrap().id;
+    let local_link = root.create_link(&request).await.unwrap().id;
+    root.put_administrator("uwe", &document(json!({"role": "delegate", "groups": ["corp"]}))).await.unwrap();
+    let key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGN1R44E09Pz/HoLS8y5N4E0+vpUrVds9hh2g5DFoFlM";
+    uwe.add_ssh_keys("ann", &document(json!({"public_keys": key}))).await.unwrap();
+    let invitation = uwe.invite_login("ann", &document(json!({}))).await.unwrap();
+    assert_eq!(invitation.made_by, "uwe");
+
+    root.put_account("ann", &document(json!({"groups": ["retail"]})), None).await.unwrap();
+    for (reader, maker) in [(&root, "uwe"), (&dora, "(withheld)")] {
+        assert_eq!(reader.ssh_keys("ann").await.unwrap()[0].added_by, maker);
+        assert_eq!(reader.grants(&GrantQuery::default()).await.unwrap().items[0].made_by, maker);
+        assert_eq!(reader.grant(invitation.id).await.unwrap().made_by, maker);
+        assert_eq!(reader.link(link).await.unwrap().made_by, maker);
+        assert_eq!(reader.link(local_link).await.unwrap().made_by, "local");
+    }
+    harness.stop().await;
+}

@@ -8,9 +8,9 @@ use flotilla_api::{
     StepView,
 };
 use flotilla_model::administrators::UnitView;
-use flotilla_model::grants::left_with;
+use flotilla_model::grants::{administers, left_with};
 use flotilla_model::reviews::LoginName;
-use flotilla_model::{EventId, State, TransferId};
+use flotilla_model::{AccountName, EventId, Grant, State, TransferId};
 use serde_json::{Value, json};
 
 use super::{Caller, Scope};
@@ -27,6 +27,12 @@ impl Scope {
         String::from(if is_hidden { UnitView::NAME } else { maker })
     }
 
+    /// Like [`Self::shown_maker`], for an invitation or link. It stays listed even if its maker has left no credential behind.
+    pub(crate) fn shown_grant_maker(&self, state: &State, grant: &Grant) -> String {
+        let is_hidden = self.is_of_delegate() && is_from_former_manager(state, grant);
+        String::from(if is_hidden { UnitView::NAME } else { grant.maker.as_str() })
+    }
+
     /// The answer without the names of other units.
     pub(crate) fn shown<T: Withhold>(&self, state: &State, mut answer: T) -> T {
         if self.is_of_delegate() {
@@ -34,6 +40,14 @@ impl Scope {
         }
         answer
     }
+}
+
+fn is_from_former_manager(state: &State, grant: &Grant) -> bool {
+    // Partners and routes have a space in their names as makers.
+    let Ok(maker) = AccountName::parse(&grant.maker) else { return false };
+    grant.maker != "local"
+        && !administers(state, &grant.maker, Some(&grant.account))
+        && !state.administrators.delegated_accounts(&maker).contains(&grant.account)
 }
 
 impl Caller {
