@@ -56,6 +56,7 @@ async fn a_rehearsal_reports_the_losses_and_leaves_production_alone() -> Result<
     assert_eq!(column(&run_on(&scene, copy, "files list --unavailable").await?["items"], "path"), ["slow"]);
     run_on(&scene, copy, "files delete --account alice --all --yes").await?;
     is_refused(&scene, copy, "tm start --all --yes", "still works at").await?;
+    is_refused(&scene, copy, "reserve hand-over", "reserve of an isolated copy").await?;
 
     // Even a copy that cannot find its original, and whose isolation is ended by mistake, holds its steps and has no notice to send.
     std::fs::remove_file(scene.cluster.nodes[copy].dir.join("original.json"))?;

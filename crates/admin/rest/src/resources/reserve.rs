@@ -46,8 +46,13 @@ async fn hand_over(
     Administer(caller): Administer,
     Body(request): Body<SiteHandOverRequest>,
 ) -> Result<web::Json<ReserveStatus>, ApiError> {
-    super::transaction_manager::check_recovered(&admin.fresh_view().await?.state)?;
-    let reserve = successor(&status(&admin, &admin.fresh_view().await?.state), request.to)?;
+    let view = admin.fresh_view().await?;
+    super::transaction_manager::check_recovered(&view.state)?;
+    if view.state.is_isolated() {
+        let error = ApiError::new(Code::WrongState, "the reserve of an isolated copy cannot be promoted");
+        return Err(error.remedy("practise with 'flotilla reserve rehearse'"));
+    }
+    let reserve = successor(&status(&admin, &view.state), request.to)?;
     let change = ReserveChange::BeginHandOver { reserve };
     admin.change(&caller, Command::Members(ChangeReserve { change, now_ms: now_ms() })).await?;
     Ok(web::Json(status(&admin, &admin.fresh_view().await?.state)))

@@ -24,6 +24,11 @@ pub enum PromoteError {
         "this reserve was removed from its cluster, so its data is out of date; 'flotilla recover' can still use it"
     )]
     Removed,
+    #[error(
+        "this reserve follows an isolated copy, whose promotion would deliver the original's files again: practise with 'flotilla reserve \
+         rehearse', or end the isolation first with 'flotilla processing start'"
+    )]
+    Isolated,
     #[error("the cluster was already replaced by its reserve {address}: join the new cluster with an empty folder")]
     Replaced { address: String },
     #[error(

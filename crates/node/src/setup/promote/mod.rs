@@ -144,6 +144,9 @@ fn read_stopped(options: PromoteOptions, runtime: &Handle) -> Result<ReserveData
     let folder = ReserveFolder::open(options)?;
     let replayed = replay(&folder.dir.raft(), None, &mut |_| {}).map_err(PromoteError::Replay)?;
     folder.check_role(&replayed.state)?;
+    if replayed.state.is_isolated() {
+        return Err(PromoteError::Isolated);
+    }
     let store = BlobStore::open(BlobStoreConfig::new(folder.dir.blobs()), runtime.clone())?;
     let data = ReserveData::new(folder, replayed, |blob, _| store.contains(blob) && !store.is_damaged(blob));
     runtime.block_on(store.close());
