@@ -15,7 +15,7 @@ use crate::assembly::{Diverged, Failed, Node, Removed};
 use crate::damage::is_damage;
 use crate::data_dir::DataDir;
 use crate::service_manager::ServiceManager;
-use crate::setup::restore::{WaiverDisproved, WorkingOriginal};
+use crate::setup::restore::{HandOverUndone, WaiverDisproved, WorkingOriginal};
 use crate::signals::Signals;
 use crate::succession::Superseded;
 use crate::upgrade::{ClosedSite, OlderPeers};
@@ -100,6 +100,7 @@ async fn live_until(
             }
             Err(error) if error.is::<OlderPeers>() || error.is::<ClosedSite>() => return Ok(RunEnd::Incompatible(error.to_string())),
             Err(error) if error.is::<WorkingOriginal>() || error.is::<WaiverDisproved>() => return Ok(RunEnd::Incompatible(error.to_string())),
+            Err(error) if error.is::<HandOverUndone>() => return Ok(RunEnd::Incompatible(error.to_string())),
             Err(error) if error.is::<Failed>() => return Ok(RunEnd::Fatal(error.to_string())),
             Err(error) if error.is::<Diverged>() => return Ok(RunEnd::Diverged(error.to_string())),
             Err(error) if is_damage(&error) => return Ok(RunEnd::Damaged(error)),

@@ -6,7 +6,7 @@ use flotilla_local_cluster::wait_until;
 use flotilla_node::{DataDir, ReserveProgress};
 use reqwest::StatusCode;
 
-use super::promotion::is_refused;
+use super::promotion::{is_refused, run_on};
 use super::{RESERVE, add_reserve, reserve_status, reserve_where, with_reserve};
 use crate::clocks::clock_off_by;
 use crate::common::{DEADLINE, Scene, flotilla};
@@ -96,7 +96,27 @@ async fn a_closed_site_stays_closed_until_the_reserve_confirms_a_cancellation() 
 
     // The original of a copy may already have been promoted.
     std::fs::remove_file(scene.cluster.nodes[RESERVE].dir.join("raft/origin"))?;
-    is_refused(&scene, RESERVE, "reserve promote --yes", "this folder is a copy").await
+    is_refused(&scene, RESERVE, "reserve promote --yes", "this folder is a copy").await?;
+
+    // After a wrong confirmation, the promoted node finds the open cluster at its first start, and remembers it.
+    std::fs::write(scene.cluster.nodes[RESERVE].dir.join("raft/moved"), "")?;
+    run_on(&scene, RESERVE, "reserve promote --yes").await?;
+    scene.cluster.start_node(0)?;
+    scene.cluster.start_node(1)?;
+    scene.cluster.wait_ready(0).await?;
+    start_is_refused(&mut scene).await?;
+    scene.cluster.nodes[0].kill()?;
+    scene.cluster.nodes[1].kill()?;
+    start_is_refused(&mut scene).await
+}
+
+async fn start_is_refused(scene: &mut Scene) -> Result<()> {
+    scene.cluster.start_node(RESERVE)?;
+    let node = &mut scene.cluster.nodes[RESERVE];
+    let status = wait_until("the promoted node stops", DEADLINE, async || node.has_ended()).await?;
+    let log = node.log_tail(1);
+    assert!(status.code() == Some(2) && log.contains("has worked since its hand-over"), "{status}: {log}");
+    Ok(())
 }
 
 #[tokio::test]

@@ -178,10 +178,12 @@ impl PromotionPlan {
         let report = PromotionFile { promotion: promotion.clone(), findings: &findings };
         dir.write_versioned(&dir.promotion_file(), REPORT_VERSION, &report)?;
         let identity = Identity { cluster_id: promotion.cluster.clone(), seeds: Vec::new(), ..identity.clone() };
-        if findings.is_forced {
-            let runs_pending_steps = options.safeguards.waivers.runs_pending_steps;
-            OriginalCluster::of_promotion(&data.replayed.state, runs_pending_steps).leave_note(dir)?;
-        }
+        let original = if findings.is_forced {
+            OriginalCluster::of_promotion(&data.replayed.state, options.safeguards.waivers.runs_pending_steps)
+        } else {
+            OriginalCluster::of_planned_switch(&data.replayed.state)
+        };
+        original.leave_note(dir)?;
         switch::decide(dir, &identity)?;
         finish_promotion(dir)?;
         Ok((promotion, findings))

@@ -44,6 +44,9 @@ pub(crate) struct OriginalCluster {
     /// A working original ends the waivers instead of the start, because the node has to run for its notices to stop the old cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_for_promotion: bool,
+    /// The original has handed over, and counts as working only if it has been opened again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_for_planned_switch: bool,
 }
 
 /// The service manager must not repeat this start, because one attempt would meet the original during an election or a restart.
@@ -68,6 +71,13 @@ pub(crate) enum WorkingOriginal {
 )]
 pub(crate) struct WaiverDisproved;
 
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the old cluster has worked since its hand-over, so this promoted node would deliver files twice: \
+     join that cluster with an empty folder, or, if it is lost, use 'flotilla recover' on this folder"
+)]
+pub(crate) struct HandOverUndone;
+
 fn note_file(dir: &DataDir) -> PathBuf {
     dir.root().join("original.json")
 }
@@ -83,6 +93,7 @@ impl OriginalCluster {
             was_seen_working: false,
             is_for_isolated_copy: false,
             is_for_promotion: false,
+            is_for_planned_switch: false,
         }
     }
 
@@ -93,6 +104,10 @@ impl OriginalCluster {
 
     pub(in crate::setup) fn of_promotion(state: &State, runs_pending_steps: bool) -> Self {
         Self { runs_pending_steps, is_for_promotion: true, ..Self::of(state) }
+    }
+
+    pub(in crate::setup) fn of_planned_switch(state: &State) -> Self {
+        Self { is_for_planned_switch: true, ..Self::of(state) }
     }
 
     /// Finds a member that has a primary or knows of a promoted reserve, or else an unknown node at a member's address. `dir` may have
@@ -113,6 +128,7 @@ impl OriginalCluster {
         let mut unrecognised = None;
         for ((address, _), answer) in inquiries.iter().zip(answers) {
             let is_working = match answer {
+                Ok(PlainAnswer::Member { is_closed: true, .. }) if self.is_for_planned_switch => false,
                 Ok(PlainAnswer::Member { has_primary, .. }) => has_primary,
                 Ok(PlainAnswer::Replaced { sealed }) => proofs.open_notice(&sealed).is_some(),
                 Ok(PlainAnswer::Refused) if !own_addresses.contains(&address.as_str()) => {
@@ -143,6 +159,10 @@ impl OriginalCluster {
             return Ok(());
         }
         let secrets = pki.load_secrets()?;
+        if original.is_for_planned_switch {
+            original.check_still_closed(dir, &secrets).await?;
+            return Ok(Self::remove_note(dir)?);
+        }
         if !original.is_for_promotion {
             original.check(dir, &secrets, &[]).await?;
         } else if original.runs_pending_steps && original.find_working(dir, &secrets, &[]).await.is_some() {
@@ -176,6 +196,18 @@ impl OriginalCluster {
         let has_joined = dir.read_json::<Identity>(&dir.identity_file())?.is_some_and(|own| !own.seeds.is_empty());
         let runs_pending_steps = recovery::runs_pending_steps(copy);
         Ok(has_joined.then(|| Self { runs_pending_steps, is_for_isolated_copy: true, ..Self::of(copy) }))
+    }
+
+    /// The old cluster opens without the reserve's consent if an operator removes the stopped node, even after its promotion.
+    async fn check_still_closed(&self, dir: &DataDir, secrets: &SecretSet) -> anyhow::Result<()> {
+        if self.was_seen_working {
+            return Err(HandOverUndone.into());
+        }
+        if let Some(WorkingOriginal::Recognised { .. }) = self.find_working(dir, secrets, &[]).await {
+            Self { was_seen_working: true, ..self.clone() }.leave_note(dir)?;
+            return Err(HandOverUndone.into());
+        }
+        Ok(())
     }
 
     async fn check(&self, dir: &DataDir, secrets: &SecretSet, own_addresses: &[&str]) -> anyhow::Result<()> {
@@ -245,7 +277,7 @@ mod tests {
         let sample = json!({
             "format_version": 1, "cluster_id": "0000000000000000000000000000002a", "members": [[2, "two.example:7000"]],
             "restored_ms": 9, "runs_pending_steps": true, "was_seen_working": true, "is_for_isolated_copy": true,
-            "is_for_promotion": true,
+            "is_for_promotion": true, "is_for_planned_switch": true,
         });
         let folder = tempfile::tempdir().unwrap();
         let dir = DataDir::new(folder.path());
