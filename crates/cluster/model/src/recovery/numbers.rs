@@ -77,7 +77,18 @@ pub(super) fn skip_counters_again(state: &mut State, period: LostPeriod, now_ms:
     if elapsed_ms <= SHORT_ISOLATION_MS || read_note::<u64>(state, COUNTER_GAP).is_some() {
         return;
     }
+    skip_estimated_numbers(state, elapsed_ms);
+}
 
+/// Replaces the operator's gap with an estimate, because the former cluster has worked for longer than the operator knew.
+pub(super) fn withdraw_counter_gap(state: &mut State, period: LostPeriod) {
+    if read_note::<u64>(state, COUNTER_GAP).is_some() {
+        choose_counter_gap(state, None);
+        skip_estimated_numbers(state, period.continued_ms.saturating_sub(period.left_ms));
+    }
+}
+
+fn skip_estimated_numbers(state: &mut State, elapsed_ms: u64) {
     let counters: Vec<_> = state.runs.counters().iter().map(|(key, last)| (key.clone(), *last)).collect();
     for ((account, pattern), last) in counters {
         let per_day = daily_counter_use(state, &account, &pattern);

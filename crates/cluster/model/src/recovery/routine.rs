@@ -111,6 +111,7 @@ pub fn withdraw_waivers(state: &mut State) -> Result<(), Rejection> {
 
     begin_doubts(state, period);
     finish_upgrade_if_needed(state, &gap, &mut report)?;
+    super::numbers::withdraw_counter_gap(state, period);
     answer_without_waiver(state, &gap, &mut report);
     hold_pending_steps(state, promotion.node, former.left_ms);
     crate::outcomes::hold_inherited_answers(state);

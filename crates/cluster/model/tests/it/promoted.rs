@@ -215,3 +215,17 @@ fn withdrawn_waivers_leave_the_holds_of_a_promotion_without_them() {
         }
     }
 }
+
+#[test]
+fn withdrawn_waivers_take_back_the_chosen_gap_of_the_counters() {
+    let mut state = with_reserve(at_work());
+    let account = state.partners.accounts().values().next().unwrap().name.clone();
+    recovery::choose_counter_gap(&mut state, Some(0));
+    recovery::skip_counter(&mut state, &account, "PAY{counter:4}", 1);
+    let mut waived = site(&state, true, &[]);
+    waived.waivers.runs_pending_steps = true;
+    state.promote(&waived).unwrap();
+
+    recovery::withdraw_waivers(&mut state).unwrap();
+    assert!(recovery::estimated_counters(&state).contains(&(&account, "PAY{counter:4}", 1002)));
+}
