@@ -2,7 +2,8 @@
 
 use crate::action::Action::{AllSites, ClockJumps, HoursPass, Site, Work, WorkPartly};
 use crate::action::{
-    Action, Administration, Condition, OperatorAction, PartnerAction, Recovery, Target, Verb, Waiver, WayBack,
+    Action, Administration, Condition, OperatorAction, PartnerAction, Recovery, Target, Upload, Verb, Waiver, Way,
+    WayBack,
 };
 use crate::examples::{LATE_FILES, PROMOTE, RESTORE, SAVE, breaks_no_rule, twin};
 use crate::flows::{Flow, Receiver, Sender};
@@ -92,4 +93,12 @@ fn an_order_to_repeat_a_run_covers_the_destination_that_the_old_site_has_confirm
     let before = [AllSites(Condition::Silent), twin(1), SAVE, Work, Work, confirm, COPIED_DISKS];
     let after = [Site(Receiver::Warehouse, Condition::Up), Work, decide(Verb::DoItAgain), Work, LATE_FILES];
     breaks_no_rule(Flow::TwoSites, &[&before[..], &after].concat());
+}
+
+#[test]
+fn a_change_that_waits_for_a_row_of_the_history_is_restored_with_it() {
+    let limits = [Administration::LowerLimits, Administration::BeginHistory].map(Action::Administrator);
+    let upload = Upload { file: 3, sender: Sender::North, path: "in/a_7_x", contents: 3, way: Way::Renamed };
+    let at_old_site = [PartnerAction::Upload(upload), PartnerAction::Append { file: 4, to: 3 }].map(Action::Partner);
+    check(Flow::SharedUploads, &[&[twin(1)], &limits[..]].concat(), &at_old_site, &[]);
 }

@@ -86,13 +86,14 @@ pub struct OldSiteState {
 }
 
 impl State {
-    /// Puts a row of the history back into the log, unless the log has it. This is only for the state of an old site, which has no log of
-    /// commands any more.
+    /// Puts a row of the history back into the log, with its waiting changes, unless the log has it. This is only for the state of an old
+    /// site, which has no log of commands any more.
     pub fn recall_transfer(&mut self, row: &Transfer) {
         crate::transfers::return_to_log(self, row.id);
         if !self.transfers.contains(&row.id) {
             self.transfers.add(row.clone());
             self.transfers.index_transfer(row.id);
+            crate::history::apply_amendments(self, row.id);
         }
     }
 }
