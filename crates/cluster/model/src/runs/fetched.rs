@@ -14,15 +14,23 @@ use crate::{FileStored, encryption, legacy};
 
 /// The number of rows examined for each fetched file. Old rows are thus removed faster than new ones are added.
 const EXAMINED_ROWS: usize = 8;
+/// A monthly schedule needs the row of a deleted file at its next run, to recognise the file in a recycle bin.
+const DELETED_ROW_AGE_MS: u64 = 35 * 86_400_000;
+/// In a larger table, such a row is kept for only a day.
+const ROWS_FOR_LONG_MEMORY_MAX: usize = 200_000;
 /// Longer than any path on a site.
 const DOWNLOAD_PATH_BYTES_MAX: usize = 2048;
 
 impl Runs {
     /// A folder that is named after a date is never listed again, so listings cannot remove its rows. Keys are hashes, so any hash is a
     /// random starting point for this search.
-    fn forget_deleted_files(&mut self, place: Sha256, now_ms: u64) {
+    fn forget_deleted_files(&mut self, place: Sha256, now_ms: u64, has_long_memory: bool) {
+        let is_sparing = has_long_memory && self.fetched.len() <= ROWS_FOR_LONG_MEMORY_MAX;
+        let is_old = |row: &FetchedFile| {
+            if is_sparing { row.since_ms + DELETED_ROW_AGE_MS <= now_ms } else { row.is_long_gone(now_ms) }
+        };
         let rows = self.fetched.range((place, place)..).chain(self.fetched.range(..(place, place))).take(EXAMINED_ROWS);
-        let old = rows.filter(|(_, row)| row.fate == RemoteFate::Deleted && row.is_long_gone(now_ms));
+        let old = rows.filter(|(_, row)| row.fate == RemoteFate::Deleted && is_old(row));
         for key in old.map(|(key, _)| *key).collect::<Vec<_>>() {
             self.fetched.remove(&key);
         }
@@ -100,7 +108,8 @@ pub(super) fn store_fetched(
     let may_repeat = earlier.is_some_and(|row| crate::gate::may_repeat_old_fetch(state, row, *sha256));
     let is_held_repetition =
         earlier.is_some_and(|row| row.is_repeated_by(*sha256, *length)) && state.holds_repeated_fetches(event);
-    state.runs.forget_deleted_files(version, state.header.clock_ms);
+    let has_long_memory = state.formats().has(crate::Feature::OutsideServers);
+    state.runs.forget_deleted_files(version, state.header.clock_ms, has_long_memory);
     let checksum = legacy::has_gate(state).then_some(*sha256);
     let since_ms = state.header.clock_ms;
     state.runs.fetched.insert(key, FetchedFile { version, blob: *blob, fate: RemoteFate::Present, since_ms, checksum });

@@ -352,13 +352,20 @@ fn rows_of_deleted_files_are_removed_without_another_listing() {
     let files = vec![(Sha256([2; 32]), BlobId(2))];
     change(&mut state, event, RunChange::SeenAtSite { source: Sha256([1; 32]), files, fate: RemoteFate::Deleted });
     ended(&mut state, event, WorkEnd::Done);
-    passes(&mut state, 86_400_000);
-    let event = arrives(&mut state, "y", 3);
-    let mut elsewhere = fetched(2, 4);
-    let RunChange::Fetched { source, .. } = &mut elsewhere else { unreachable!() };
-    *source = Sha256([9; 32]);
-    change(&mut state, event, elsewhere);
-    assert_eq!(state.runs.fetched().iter().map(|((source, _), _)| source.0[0]).collect::<Vec<_>>(), [9]);
+
+    for (release, days, sources) in
+        [(Release::PREVIOUS, 1, &[9][..]), (Release::newest(), 34, &[1, 9]), (Release::newest(), 35, &[9])]
+    {
+        let mut state = state.clone();
+        state.apply(&state.use_formats(release, "", state.clock_ms())).unwrap();
+        passes(&mut state, days * 86_400_000);
+        let event = arrives(&mut state, "y", 3);
+        let mut elsewhere = fetched(2, 4);
+        let RunChange::Fetched { source, .. } = &mut elsewhere else { unreachable!() };
+        *source = Sha256([9; 32]);
+        change(&mut state, event, elsewhere);
+        assert_eq!(state.runs.fetched().iter().map(|((source, _), _)| source.0[0]).collect::<Vec<_>>(), sources);
+    }
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Fetched files that appear again: in an archive, in a recycle bin with an unknown name, or converted in another way.
 //!
-//! A file's row is forgotten a day after its removal. Lasting marks in the same table record what must be known for longer.
+//! A run forgets a file's row if the file has been gone for a day. Lasting marks in the same table record what must be known for longer.
 
 use flotilla_model::{Feature, FetchedFile, RemoteFate, RunChange, Sha256};
 use flotilla_routes::archive_of;

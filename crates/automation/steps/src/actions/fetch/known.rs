@@ -112,6 +112,14 @@ pub(super) struct FetchedFiles {
     by_contents: BTreeMap<Sha256, BTreeSet<Sha256>>,
 }
 
+/// The row changes that result from a listing, split so that each batch fits into one command.
+#[derive(Default)]
+pub(super) struct ListingNews {
+    pub fates: Vec<RunChange>,
+    /// These remove rows, which the run's downloads still need to recognise a copy in a recycle bin.
+    pub removals: Vec<RunChange>,
+}
+
 impl FetchedFiles {
     pub(super) fn read(state: &State, sources: FolderSources) -> Self {
         let table = state.runs.fetched().clone();
@@ -157,8 +165,7 @@ impl FetchedFiles {
         is_present && file.modified_ms.is_some() && self.stored(file).is_none()
     }
 
-    /// The row changes that result from a listing, split so that each batch fits into one command.
-    pub(super) fn news(&self, listing: &Listing) -> Vec<RunChange> {
+    pub(super) fn news(&self, listing: &Listing) -> ListingNews {
         let there = listing.files.iter().map(|file| hash(&file.path)).collect::<BTreeSet<_>>();
         let now_ms = now_ms();
         // Files in a folder that is not listed still exist, and must not be fetched again later.
@@ -170,7 +177,7 @@ impl FetchedFiles {
             (false, fate) if fate == RemoteFate::Present || row.is_long_gone(now_ms) => Some(RemoteFate::Missing),
             _ => None,
         };
-        let mut changes = Vec::new();
+        let mut news = ListingNews::default();
         for source in self.sources.both() {
             for fate in [RemoteFate::Present, RemoteFate::Missing] {
                 // The rows of a recursive step may belong to subfolders, which this listing lacks.
@@ -179,11 +186,18 @@ impl FetchedFiles {
                 }
                 let changed =
                     self.rows.iter().filter(|(name, (key, row))| *key == source && new_fate(name, row) == Some(fate));
-                let changed: Vec<_> = changed.map(|(name, (_, row))| (*name, row.blob)).collect();
+                let mut kept = Vec::new();
+                let mut removed = Vec::new();
+                for (name, (_, row)) in changed {
+                    let is_removed = fate == RemoteFate::Missing && row.fate != RemoteFate::Present;
+                    let list = if is_removed { &mut removed } else { &mut kept };
+                    list.push((*name, row.blob));
+                }
                 let change = |files: &[_]| RunChange::SeenAtSite { source, files: files.to_vec(), fate };
-                changes.extend(changed.chunks(NOTED_MAX).map(change));
+                news.fates.extend(kept.chunks(NOTED_MAX).map(change));
+                news.removals.extend(removed.chunks(NOTED_MAX).map(change));
             }
         }
-        changes
+        news
     }
 }

@@ -168,7 +168,7 @@ impl Fetching<'_> {
         self.linked_files.get_or_init(|| LinkedFiles::of(&listing));
         let unlisted: Vec<_> =
             listing.left_out.iter().filter(|one| one.is_folder).map(|one| one.path.clone()).collect();
-        let mut chosen = self.choose(listing, tally).await?;
+        let (mut chosen, removals) = self.choose(listing, tally).await?;
         self.read_former_addresses(!chosen.is_empty()).await?;
         for one in chosen.extract_if(.., |one| self.is_known_from_former_address(&one.file)) {
             tally.ignore(&one.file.path, "it was fetched from a former site, address or folder");
@@ -199,6 +199,9 @@ impl Fetching<'_> {
         self.explain_missing(&session, tally).await?;
         // Retries must also fail until the lost files have arrived.
         self.note_downloads(tally).await?;
+        for removal in removals {
+            self.run.change(removal).await?;
+        }
         self.resume_after_recovery(&unlisted, tally).await
     }
 
@@ -289,8 +292,8 @@ impl Fetching<'_> {
         Ok((session, self.run.answer_of(&self.step.site, listing).await?))
     }
 
-    /// Also updates the records of known files from the listing.
-    async fn choose(&self, listing: Listing, tally: &mut Tally) -> Result<Vec<Chosen>, StepFailure> {
+    /// Also updates the records of known files from the listing, and returns the removals that are due after the downloads.
+    async fn choose(&self, listing: Listing, tally: &mut Tally) -> Result<(Vec<Chosen>, Vec<RunChange>), StepFailure> {
         let known = Arc::clone(&self.known);
         let step = self.step.clone();
         let mut counted = std::mem::take(tally);
@@ -311,12 +314,12 @@ impl Fetching<'_> {
             });
             Ok((known.news(&listing), chosen, counted))
         });
-        let (changes, chosen);
-        (changes, chosen, *tally) = choosing.await?;
-        for change in changes {
+        let (news, chosen);
+        (news, chosen, *tally) = choosing.await?;
+        for change in news.fates {
             self.run.change(change).await?;
         }
-        chosen.map_err(StepFailure::permanent)
+        Ok((chosen.map_err(StepFailure::permanent)?, news.removals))
     }
 
     /// Adds the failure of a single file to the tally. Any other failure ends the attempt.

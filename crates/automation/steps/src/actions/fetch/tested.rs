@@ -54,7 +54,7 @@ impl StepRun<'_> {
             passes_on: self.work.event.route.passes_on(),
         };
         let mut tally = Tally::default();
-        let mut chosen = fetching.choose(listing, &mut tally).await?;
+        let (mut chosen, _) = fetching.choose(listing, &mut tally).await?;
         if let Some(failure) = tally.failure() {
             return Err(StepFailure::permanent(failure));
         }
