@@ -101,9 +101,13 @@ async fn files_are_fetched_after_their_markers_arrive_and_moved_with_them() -> R
 
     let leaving = "fetch site=bank stable_for=0s marker={stem}.ok";
     scene.run(&format!("schedule set alice job --every 1m --paused --step '{leaving}'")).await?;
-    for (partner, transfers) in
-        [("echo 5 > c.csv; touch -d yesterday c.csv c.ok", 5), ("echo 6 > c.csv", 5), ("touch c.ok", 6)]
-    {
+    for (partner, transfers) in [
+        ("echo 5 > c.csv; touch -d yesterday c.csv c.ok", 5),
+        ("echo 6 > c.csv", 5),
+        ("touch c.ok", 6),
+        ("echo 8 > d.csv; touch -d yesterday d.ok", 6),
+        ("rm d.csv", 6),
+    ] {
         shell(&sshd.root, partner).await?;
         run_job(&scene).await?;
         assert_eq!(scene.transfers(0, "alice").await?.len(), transfers, "{partner}");

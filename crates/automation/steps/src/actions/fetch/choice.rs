@@ -16,9 +16,11 @@ const POSSIBLY_UNREADABLE: &str =
 const POSSIBLY_LINKED: &str =
     "another folder lists the same name, size and time; if one is a link, add it to `exclude`";
 const STALE_MARKER: &str = "its marker is older, and may belong to an earlier file: have the partner write it again, or replace `marker` with `stable_for`";
-const OLDER_MARKER: &str = "may be incomplete: its marker is older, and has released an earlier file";
+const OLDER_MARKER: &str = "may be incomplete: its marker is older, and may belong to an earlier file";
 /// A file that has waited this long for a new marker needs an operator.
 const MARKER_WAIT_MS: u64 = 3_600_000;
+/// A marker that is this much older than its file is probably left from a file that has gone.
+const MARKER_LEAD_MS: u64 = 3_600_000;
 
 /// A file to download, or one that is already stored and still has to be deleted or moved at the site.
 #[derive(Clone)]
@@ -46,10 +48,10 @@ fn split(path: &str) -> (&str, &str) {
     path.split_at(path.rfind('/').map_or(0, |slash| slash + 1))
 }
 
-/// The file's time, if the server shows that it was written after its marker.
-fn time_after_marker(file: &RemoteFile, marker: &RemoteFile) -> Option<u64> {
+/// The file's time, if the server shows that it was written more than `lead_ms` after its marker.
+fn time_after_marker(file: &RemoteFile, marker: &RemoteFile, lead_ms: u64) -> Option<u64> {
     let marked_ms = marker.modified_ms?;
-    file.modified_ms.filter(|written_ms| *written_ms > marked_ms)
+    file.modified_ms.filter(|written_ms| written_ms.saturating_sub(marked_ms) > lead_ms)
 }
 
 pub(super) fn is_excluded(patterns: &[String], path: &str) -> bool {
@@ -146,9 +148,12 @@ impl Choice<'_> {
             let present = marker.clone().filter(|marker| listing.find(marker).is_some());
             // A file is known by its contents if a download changes its time.
             let has_usable_time = || self.known.row(&file.path).is_none_or(|row| row.checksum != Some(row.version));
-            let used =
-                present.as_ref().filter(|marker| !is_stored && used_markers.contains(*marker) && has_usable_time());
-            let unmarked_ms = used.and_then(|marker| time_after_marker(file, listing.find(marker)?));
+            let unmarked_ms = present.as_ref().filter(|_| !is_stored && has_usable_time()).and_then(|marker| {
+                // A step that removes its files removes their markers too.
+                let lead_ms =
+                    if used_markers.contains(marker) { Some(0) } else { (!disposes).then_some(MARKER_LEAD_MS) };
+                time_after_marker(file, listing.find(marker)?, lead_ms?)
+            });
             if self.temporary.contain(name) {
                 tally.note(&file.path, "a temporary name");
             } else if marker.is_some() && present.is_none() && !is_stored {
