@@ -23,13 +23,13 @@ pub(crate) struct ShiftSearch {
     has_plain_row: bool,
 }
 
-fn is_figure(text: &str) -> bool {
+pub(crate) fn is_figure(text: &str) -> bool {
     let digits = text.trim_matches(['-', '+']);
     digits.contains(|one: char| one.is_ascii_digit())
         && digits.chars().all(|one| one.is_ascii_digit() || ".,' ".contains(one))
 }
 
-fn has_cents(text: &str) -> bool {
+pub(crate) fn has_cents(text: &str) -> bool {
     let is_split = |(whole, cents): (&str, &str)| cents.len() == 2 && !whole.contains('.');
     is_figure(text) && text.rsplit_once(['.', ',']).is_some_and(is_split)
 }

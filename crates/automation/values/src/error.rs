@@ -64,6 +64,10 @@ pub enum ReadProblem {
         "every row has more columns than the header, and its amount looks shifted; quote fields with a delimiter, or add |all-rows to the sum"
     )]
     ShiftedAmounts,
+    #[error(
+        "the row has more columns than other entries, and its amount looks shifted; quote fields with a delimiter, or add |all-rows to the sum"
+    )]
+    WiderEntry,
     #[error("the header has no column {0:?}; check the column's name, and the settings `delimiter` and `charset`")]
     NoSuchHeader(String),
     #[error("the header has the column {0:?} twice; give its number instead")]

@@ -9,7 +9,7 @@
 //! | `xml_gaps`, `payments` | the elements that a sum would leave out |
 //! | `rows` | the fields of rows, and the conditions that choose rows |
 //! | `csv`, `records` | the rows of these formats |
-//! | `csv_totals`, `csv_outliers`, `csv_currencies`, `csv_shifts`, `line_layout` | the rows that would make a sum wrong |
+//! | `csv_totals`, `csv_outliers`, `csv_currencies`, `csv_shifts`, `csv_widths`, `line_layout` | the rows that would make a sum wrong |
 //! | `remarks` | doubtful rows that do not fail the file |
 //! | `summed_rows` | the rows that went into each sum |
 //! | `error` | failures, and their positions |
@@ -19,6 +19,7 @@ mod csv_currencies;
 mod csv_outliers;
 mod csv_shifts;
 mod csv_totals;
+mod csv_widths;
 mod decimal;
 mod error;
 mod line_layout;

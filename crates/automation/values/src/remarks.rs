@@ -54,7 +54,9 @@ impl RowRemarks {
                 RowRemark::PossibleSummary => "counted, but worded like a total or a balance",
                 RowRemark::PossibleBalance => "counted, but unlike the other entries",
                 RowRemark::PossiblyJoined => "read as one record, but may hold several",
-                RowRemark::PossiblyShifted => "has more columns than the header, so its fields may be shifted",
+                RowRemark::PossiblyShifted => {
+                    "has more columns than the header or other entries, so its fields may be shifted"
+                }
                 RowRemark::PossibleTitle => "counted from here, with any titles",
                 RowRemark::OtherCurrency => "mentions another currency, and the sum converts no amounts",
             };

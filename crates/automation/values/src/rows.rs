@@ -6,6 +6,7 @@ use std::borrow::Cow;
 use crate::csv_currencies::FirstCurrencies;
 use crate::csv_outliers::OutlierSearch;
 use crate::csv_totals::{RowRole, TotalRows, is_summary};
+use crate::csv_widths::WidthSearch;
 use crate::error::Mistake;
 use crate::line_layout::{LineCheck, characters_in, possible_lengths};
 use crate::remarks::{RowRemark, RowRemarks};
@@ -239,6 +240,7 @@ pub(crate) fn read(
     let mut tallies: Vec<Tally> = wanted.iter().map(|_| Tally::default()).collect();
     let mut searches: Vec<OutlierSearch> = wanted.iter().map(|_| OutlierSearch::default()).collect();
     let mut currencies = vec![FirstCurrencies::default(); wanted.len()];
+    let mut widths = vec![WidthSearch::default(); wanted.len()];
     // Only the next row shows whether a row is the last.
     let mut row = Row::empty();
     let mut next = Row::empty();
@@ -280,6 +282,10 @@ pub(crate) fn read(
             if is_kept && is_checked && is_csv && !source.asks_for_total(rows, &row) {
                 search.add(&row, wanted, source.span().map(|(column, _)| column));
                 remarks.add_for_entry(role, row.position);
+                widths[index].add_entry(&row, source);
+            }
+            if !is_taken && is_checked && is_csv {
+                widths[index].add_unchosen(&row, source);
             }
             if is_kept && is_checked && may_have_titles && tally.is_empty() && source.required_texts().next().is_none()
             {
@@ -303,5 +309,6 @@ pub(crate) fn read(
         std::mem::swap(&mut row, &mut next);
         is_first = false;
     }
+    widths.iter().try_for_each(|search| search.finish(remarks))?;
     refuse_outliers(wanted, &searches, remarks).map(|()| tallies)
 }

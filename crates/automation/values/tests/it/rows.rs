@@ -110,3 +110,23 @@ fn a_lenient_reading_fails_uneven_rows_only_if_a_shift_can_change_the_sum() {
         assert_eq!((read.is_ok(), remarks.in_words().is_some()), (is_read, is_named), "{file}");
     }
 }
+
+#[test]
+fn an_entry_that_is_wider_than_others_fails_if_its_amount_looks_shifted() {
+    for (values, file, line) in [
+        ("a=sum(2)", "Ann,10.00,rent\nBob,5,000,000.00,fuel\n", 2),
+        ("a=sum(3)", "Acme, Inc,4712,5000.00\nAnn,4711,10.00\n", 1),
+        ("a=sum(3[1=D])", "H,20270104\nD,Ann,10.00,rent\nD,Bob,5,000.00,fuel\n", 3),
+        ("a=sum(3[2=D])", "Ann,D,10.00\nAcme, Inc,D,5000.00\n", 2),
+        ("a=sum(b)", "a,b,c,\nAnn,10.00,rent\nBob,5,000.00,fuel\n", 3),
+    ] {
+        check(CSV, "", values, file, &format!("! line {line}: the row has more columns than other entries"));
+
+        let mut remarks = flotilla_values::RowRemarks::lenient();
+        crate::reading(CSV, "", values).read_with_remarks(&mut file.as_bytes(), &mut remarks).unwrap();
+        assert!(remarks.in_words().unwrap().contains("may be shifted"), "{file}");
+    }
+    check(CSV, "", "a=sum(2)", "Ann,10.00,rent\nBob,5,fuel,urgent\n", "15.00");
+    check(CSV, "", "a=sum(2)", "Ann,10,0.50\nBob,5,0.25\n", "15");
+    check(CSV, "", "a=sum(2)|all-rows", "Ann,10\nBob,5,0.25\n", "15");
+}
