@@ -23,7 +23,7 @@ fn is_root(name: &str) -> bool {
 
 impl FileOwnership {
     /// The reason for which a [private](Self::is_private_in) entry is left out.
-    pub const PRIVATE: &str = "its owner and mode seem to keep it from the partner; change them, or exclude it";
+    pub const PRIVATE: &str = "its owner and mode seem to keep it from the partner; change them or exclude it, or set Access.trustOldServers for a site with virtual users";
 
     pub fn new(user_id: u32, group_id: u32, mode: u32) -> Self {
         Self { owner: user_id.to_string(), group: group_id.to_string(), mode, is_hard_link: false }
