@@ -70,6 +70,8 @@ pub const CLOCK_CORRECTION: &str = "Cluster.clockCorrection";
 pub const CLOCK_DOUBT: &str = "Cluster.clockDoubt";
 /// Exists while the cluster is [isolated](crate::Isolated). Not in the catalogue.
 pub const ISOLATED: &str = "Cluster.isolated";
+/// The lost periods that have ended after their recovery. Not in the catalogue.
+pub const LATE_GAP_ENDS: &str = "Cluster.lateGapEnds";
 /// The members of the cluster of which this one was made as an isolated copy. Not in the catalogue.
 pub const ORIGINAL_MEMBERS: &str = "Cluster.originalMembers";
 /// The term in which the recovery was postponed after a start from copied disks, because the upgrade was not finished. Not in the catalogue.

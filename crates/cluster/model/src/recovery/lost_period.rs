@@ -21,6 +21,8 @@ use crate::{ParameterChange, ParameterChanges, SetParameters};
 const USUAL_MEMORY_MS: u64 = 30 * 86_400_000;
 /// A doubt about more senders applies to all, so that its note stays short.
 const DOUBTED_SENDERS_MAX: usize = 20;
+/// A clock that is set forward this soon after a recovery may already have been behind at the recovery.
+const EARLY_CORRECTION_MS: u64 = 7 * 86_400_000;
 
 /// The latest such period. Its ids include the files and events of all earlier ones.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -113,20 +115,28 @@ pub fn guards_doubt(state: &State) -> Option<GuardsDoubt> {
 
 /// The end of the doubt moves with the files that the gate compares with it.
 pub(crate) fn redate_guards_doubt(state: &mut State, by: Correction) {
-    if let Some(mut doubt) =
-        read_note::<SendersDoubt>(state, GUARDS_DOUBT).filter(|doubt| by.covers(doubt.continued_ms))
-    {
+    let Some(mut doubt) = read_note::<SendersDoubt>(state, GUARDS_DOUBT) else { return };
+    if by.covers(doubt.continued_ms) {
         by.redate(&mut doubt.continued_ms);
         if !by.is_forward() {
             by.redate(&mut doubt.left_ms);
         }
-        write_note(state, GUARDS_DOUBT, &doubt);
+    } else if by.is_forward()
+        && by.true_dates().start().saturating_sub(doubt.continued_ms) <= EARLY_CORRECTION_MS
+        && state.formats().has(crate::formats::Feature::SafeRecovery)
+    {
+        doubt.continued_ms = doubt.continued_ms.saturating_add(by.to_ms - by.from_ms).min(by.to_ms);
+    } else {
+        return;
     }
+    write_note(state, GUARDS_DOUBT, &doubt);
 }
 
 /// A host whose clock is behind the state records an empty lost period. The correction that follows reveals its length.
 pub(crate) fn measure_lost_period(state: &mut State, by: Correction) {
-    let Some(period) = lost_period(state).filter(|period| period.continued_ms <= period.left_ms) else { return };
+    // A promotion is always dated after its state.
+    let is_empty = |period: &LostPeriod| period.continued_ms <= period.left_ms.saturating_add(1);
+    let Some(period) = lost_period(state).filter(is_empty) else { return };
     if by.is_forward() && by.true_dates().start().abs_diff(period.continued_ms) <= CLOCK_TOLERANCE_MS {
         extend_lost_period(state, by.to_ms);
     }
@@ -177,6 +187,7 @@ pub fn extend_lost_period(state: &mut State, now_ms: u64) {
     let Some(period) = lost_period(state).filter(|_| is_extended) else { return };
 
     super::numbers::skip_counters_again(state, period, now_ms);
+    super::restore_point::extend_latest_gap(state, now_ms);
     write_note(state, LOST_PERIOD, &LostPeriod { continued_ms: period.continued_ms.max(now_ms), ..period });
     if let Some(doubt) = lost_memory(state) {
         write_note(state, GUARDS_DOUBT, &GuardsDoubt { continued_ms: doubt.continued_ms.max(now_ms), ..doubt });

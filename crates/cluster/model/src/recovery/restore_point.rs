@@ -3,8 +3,10 @@
 //! Both clusters continue numbering from there. Records up to that point belong to the original cluster, which may already have exported
 //! them. The points are stored as text in a parameter outside the catalogue, so that the state's format does not change.
 
+use std::collections::BTreeMap;
+
 use super::former_cluster::lineage;
-use super::notes::append_restore_note;
+use super::notes::{append_restore_note, read_note, write_note};
 use super::promotion_at;
 use super::report::Way;
 use super::routine::Gap;
@@ -28,13 +30,30 @@ pub(super) fn note_restore_point(state: &mut State, gap: &Gap) {
     append_restore_note(state, parameter_names::RESTORE_POINTS, &point.to_string());
 }
 
-/// The periods between a backup and its restore, oldest first. The state has no record of what happened in them.
+/// The end of each extended gap, by the position of its restore point.
+fn late_gap_ends(state: &State) -> BTreeMap<usize, u64> {
+    read_note(state, parameter_names::LATE_GAP_ENDS).unwrap_or_default()
+}
+
+pub(super) fn extend_latest_gap(state: &mut State, until_ms: u64) {
+    let Some(latest) = restore_points(state).len().checked_sub(1) else { return };
+    let mut ends = late_gap_ends(state);
+    ends.insert(latest, until_ms);
+    write_note(state, parameter_names::LATE_GAP_ENDS, &ends);
+}
+
+/// The periods between a backup and the start of work after its restore, oldest first. The state has no record of what happened in them.
 pub fn restore_gaps_ms(state: &State) -> Vec<(u64, u64)> {
     let text = state.parameters.effective(parameter_names::FORMER_CLUSTERS, None).map_or("", |row| row.value.as_str());
     let former: Vec<FormerCluster> = text.split_whitespace().filter_map(|one| one.parse().ok()).collect();
     let left_ms = |cluster: u128| former.iter().find(|one| one.id == cluster).map(|one| one.left_ms);
     // Nothing happens during a planned switch to the reserve.
     let is_gap = |point: &crate::RestorePoint| promotion_at(state, point).is_none_or(|one| one.is_forced);
-    let points = restore_points(state).into_iter().filter(is_gap);
-    points.filter_map(|point| Some(point.gap_ms(left_ms(point.cluster)?))).collect()
+    let late_ends = late_gap_ends(state);
+    let mut gaps = Vec::new();
+    for (position, point) in restore_points(state).iter().enumerate().filter(|(_, point)| is_gap(point)) {
+        let Some((from_ms, until_ms)) = left_ms(point.cluster).map(|left_ms| point.gap_ms(left_ms)) else { continue };
+        gaps.push((from_ms, late_ends.get(&position).map_or(until_ms, |late_ms| until_ms.max(*late_ms))));
+    }
+    gaps
 }

@@ -212,17 +212,33 @@ fn the_lost_period_of_a_restore_can_be_extended_without_moving_the_time() {
 
 #[test]
 fn the_lost_period_of_a_host_whose_clock_was_behind_lasts_until_the_correction() {
-    for was_behind in [false, true] {
+    // The state is two days old. The last column has the days by which the doubt ends before the correction.
+    for (host_days, worked_days, days_before) in [(1, 0, Some(0)), (3, 0, Some(0)), (3, 7, Some(7)), (3, 8, None)] {
         let mut state = cluster(guarded_with(send()));
+        let now_ms = state.clock_ms() + host_days * DAY_MS;
         passes(&mut state, 2 * DAY_MS);
-        let now_ms = if was_behind { state.clock_ms() - DAY_MS } else { state.clock_ms() + DAY_MS };
         state.settle(&NewHome { now_ms, ..home(false) }).unwrap();
+        passes(&mut state, worked_days * DAY_MS);
 
         let true_ms = state.clock_ms() + 40 * DAY_MS;
         let doubt = Command::SetClockDoubt { doubt: Some(ClockDoubt::Behind), now_ms: state.clock_ms() };
         apply(&mut state, [doubt, Command::SetClockDoubt { doubt: None, now_ms: true_ms }]);
-        assert_eq!(recovery::guards_doubt(&state).map(|doubt| doubt.continued_ms), was_behind.then_some(true_ms));
+        let expected_ms = days_before.map(|days| true_ms - days * DAY_MS);
+        assert_eq!(recovery::guards_doubt(&state).map(|doubt| doubt.continued_ms), expected_ms);
     }
+}
+
+#[test]
+fn the_gap_in_the_records_lasts_until_a_late_start_also_after_another_restore() {
+    let mut state = cluster(guarded_with(send()));
+    let left_ms = state.clock_ms();
+    state.settle(&NewHome { now_ms: left_ms + DAY_MS, ..home(false) }).unwrap();
+    recovery::extend_lost_period(&mut state, left_ms + 35 * DAY_MS);
+    let stored = &state.parameters.effective(parameter_names::LATE_GAP_ENDS, None).unwrap().value;
+    assert_eq!(*stored, format!(r#"{{"0":{}}}"#, left_ms + 35 * DAY_MS));
+
+    state.settle(&NewHome { now_ms: left_ms + 36 * DAY_MS, ..home(false) }).unwrap();
+    assert_eq!(recovery::restore_gaps_ms(&state)[0], (left_ms, left_ms + 35 * DAY_MS));
 }
 
 #[test]
