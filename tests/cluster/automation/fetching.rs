@@ -137,3 +137,28 @@ async fn the_settings_suggested_by_the_probe_work() -> Result<()> {
     assert_eq!(shell(&restricted.root, "find . -type f; cat in/pay.csv").await?, b"./in/pay.csv\n100");
     Ok(())
 }
+
+#[tokio::test]
+async fn a_file_that_the_partner_archives_or_renames_is_not_delivered_again() -> Result<()> {
+    let (scene, sshd) = tokio::try_join!(Scene::automated(1, &[]), Sshd::start(""))?;
+    set_site(&scene, &sshd, Sshd::PASSWORD).await?;
+    scene.run("schedule set alice job --every 1m --paused --step 'fetch site=bank recursive stable_for=0s'").await?;
+    shell(
+        &sshd.root,
+        "mkdir a b; echo 1 > a/x; echo 2 > b/y; echo 3 > z; echo 4 > pay; touch -d yesterday a/x b/y z pay",
+    )
+    .await?;
+    run_job(&scene).await?;
+
+    for (partner, name) in [("mv a a.done", "a.done/x"), ("mkdir c; cp b/y c; rm -r b", "c/y"), ("mv z z.1", "z.1")] {
+        shell(&sshd.root, partner).await?;
+        let result = run_job(&scene).await?;
+        assert!(result.contains(name) && result.contains("the delivery of this one is held"), "{result}");
+    }
+
+    shell(&sshd.root, "mkdir old; mv pay old; echo 5 > pay").await?;
+    run_job(&scene).await?;
+    assert!(events(&scene, "dead").await?[0]["reason"].to_string().contains("fetched from another folder"));
+    assert!(!scene.paths("alice").await?.iter().any(|path| path == "old/pay"));
+    Ok(())
+}

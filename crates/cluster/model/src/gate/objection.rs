@@ -222,9 +222,9 @@ impl Objection {
                 "{path} may be the file that was last fetched under its name, with only a new time or new metadata: \
                  release it if the partner has sent a new file"
             ),
-            Self::UncertainDownload => format!(
-                "{path} may be incomplete, or repeat the previous download of its name: ask the partner what was sent"
-            ),
+            Self::UncertainDownload => {
+                format!("{path} may be incomplete, or repeat an earlier download: ask the partner what was sent")
+            }
             Self::Unjudged => format!(
                 "{path} has failed before its guard: if this step pays it, an earlier or altered copy may be paid too"
             ),

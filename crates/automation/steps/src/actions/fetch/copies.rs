@@ -2,12 +2,14 @@
 //!
 //! A run forgets a file's row if the file has been gone for a day. Lasting marks in the same table record what must be known for longer.
 
-use flotilla_model::{Feature, FetchedFile, RemoteFate, RunChange, Sha256};
+use flotilla_clock::now_ms;
+use flotilla_model::{Feature, FetchedFile, FilePath, RemoteFate, RunChange, Sha256};
 use flotilla_routes::archive_of;
 use flotilla_sites::Session;
 
 use super::super::StepFailure;
 use super::Fetching;
+use super::departures::left_by_ms;
 use super::known::{hash, version_of};
 use super::one_file::{After, Downloaded};
 
@@ -41,6 +43,8 @@ fn differ_by_date(one: &str, other: &str) -> bool {
 pub(super) enum CopySign {
     /// The file is stored, and named in the run's result.
     Possible,
+    /// Like `Possible`, but a cluster that asks holds the file. Its name is new or its origin unknown, so `exclude` may not help.
+    Likely,
     TimeOfMove,
     SameVersion,
 }
@@ -88,7 +92,9 @@ impl Fetching<'_> {
         if self.step.recursive && self.known.mark(copy_mark(download)) == Some(touched) {
             return Ok(Some(CopySign::TimeOfMove));
         }
-        let Some(twins) = self.known.paths_with(download.stored.sha256) else { return Ok(None) };
+        let Some(twins) = self.known.paths_with(download.stored.sha256) else {
+            return Ok(self.sign_without_origin(download));
+        };
         // The partner provides this file in several folders.
         let is_known_here = twins.contains(&hash(path));
         let has_version = |path: &str| self.known.row(path).is_some_and(|row| row.version == version);
@@ -99,26 +105,55 @@ impl Fetching<'_> {
         // Samba numbers the files of one name in its bin.
         let name = name.strip_prefix("Copy #").and_then(|rest| rest.split_once(" of ")).map_or(name, |(_, name)| name);
         let asks = self.run.state().parameters.asks_when_in_doubt();
+        let origin_in = |folder: &str| if folder.is_empty() { name.to_owned() } else { format!("{folder}/{name}") };
+        let folders = || self.listed_folders.get().into_iter().flatten();
+        if !folders().any(|folder| twins.contains(&hash(&origin_in(folder)))) {
+            return Ok(self.sign_without_origin(download));
+        }
         let sign_in = |folder: &String| {
-            let origin = if folder.is_empty() { name.to_owned() } else { format!("{folder}/{name}") };
+            let origin = origin_in(folder);
             // A deletion puts no file into another day's folder, but the partner may carry an undeleted one over.
             let is_daily = || self.known.was_deleted(&origin) && differ_by_date(folder, parent);
-            if !twins.contains(&hash(&origin)) || !self.had_left(&origin) || is_daily() {
+            if origin == *path || !twins.contains(&hash(&origin)) || !self.had_left(&origin) || is_daily() {
                 return None;
             }
             if has_version(&origin) {
                 return Some(CopySign::SameVersion);
             }
-            let row = self.latest_row(&origin).filter(|_| !is_known_here && !differ_by_date(folder, parent))?;
-            sign_of_time(download.file.modified_ms, row.since_ms, row.fate, asks)
+            let row = self.known.row(&origin).filter(|_| !is_known_here && !differ_by_date(folder, parent))?;
+            sign_of_time(download.file.modified_ms, left_by_ms(row, now_ms()), row.fate, asks)
         };
-        let sign = self.listed_folders.get().into_iter().flatten().filter_map(sign_in).max();
+        let sign = folders().filter_map(sign_in).max();
         match sign {
             Some(CopySign::SameVersion) => self.mark_copy(download).await?,
             Some(CopySign::TimeOfMove) => self.set_mark(copy_mark(download), touched).await?,
-            Some(CopySign::Possible) | None => {}
+            Some(CopySign::Possible | CopySign::Likely) | None => {}
         }
         Ok(sign)
+    }
+
+    /// Finds a file that was renamed, or whose folder is gone. Rows have only hashes of paths, so former names come from the transfer log.
+    fn sign_without_origin(&self, download: &Downloaded<'_>) -> Option<CopySign> {
+        let Downloaded { file, stored, .. } = download;
+        let departures = self.departures.get()?;
+        if self.known.row(&file.path).is_some_and(|row| row.checksum == Some(stored.sha256)) {
+            return None;
+        }
+        if file.modified_ms.is_some() && departures.has_version(stored.sha256, version_of(file, stored.sha256)) {
+            return Some(CopySign::Likely);
+        }
+
+        let state = self.run.state();
+        let folder = |path: &FilePath| path.as_str().rsplit_once('/').unwrap_or_default().0.to_owned();
+        let is_origin = |row: &FetchedFile| {
+            let is_namesake = |former: &FilePath| {
+                former.file_name() == download.path.file_name()
+                    && !differ_by_date(&folder(former), &folder(&download.path))
+            };
+            state.transfers.upload_of(row.blob).is_some_and(|upload| is_namesake(&upload.path))
+                && sign_of_time(file.modified_ms, left_by_ms(*row, now_ms()), row.fate, true).is_some()
+        };
+        (self.step.recursive && departures.rows_with(stored.sha256).iter().any(is_origin)).then_some(CopySign::Likely)
     }
 
     /// Keeps later runs from storing this version from this path.
@@ -126,9 +161,9 @@ impl Fetching<'_> {
         self.set_mark(copy_mark(download), download.stored.sha256).await
     }
 
-    /// Whether a fetched file was gone when the folder was listed.
+    /// Whether a fetched file was gone or replaced when the folder was listed.
     fn had_left(&self, path: &str) -> bool {
-        self.known.was_deleted(path) || self.latest_row(path).is_some_and(|row| row.fate == RemoteFate::Missing)
+        self.departures.get().is_some_and(|departures| departures.has_path(hash(path)))
     }
 
     fn conversion(&self) -> Sha256 {

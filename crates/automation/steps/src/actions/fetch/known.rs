@@ -7,6 +7,7 @@ use flotilla_model::{FetchedFile, RemoteFate, RunChange, Sha256, State, Table};
 use flotilla_sites::{EntryMark, Listing, RemoteFile};
 use ring::digest::{SHA256, digest};
 
+use super::departures::Departures;
 use super::other_steps::FetchPlace;
 
 /// The limit on rows that one command changes.
@@ -118,6 +119,7 @@ pub(super) struct ListingNews {
     pub fates: Vec<RunChange>,
     /// These remove rows, which the run's downloads still need to recognise a copy in a recycle bin.
     pub removals: Vec<RunChange>,
+    pub departures: Departures,
 }
 
 impl FetchedFiles {
@@ -166,18 +168,34 @@ impl FetchedFiles {
     }
 
     pub(super) fn news(&self, listing: &Listing) -> ListingNews {
-        let there = listing.files.iter().map(|file| hash(&file.path)).collect::<BTreeSet<_>>();
+        let there: BTreeMap<_, _> = listing.files.iter().map(|file| (hash(&file.path), file)).collect();
         let now_ms = now_ms();
         // Files in a folder that is not listed still exist, and must not be fetched again later.
         let is_complete = !listing.left_out.iter().any(|entry| entry.is_folder)
             && listing.skipped_folders.values().all(|mark| matches!(mark, EntryMark::System | EntryMark::Archive));
-        let new_fate = |name: &Sha256, row: &FetchedFile| match (there.contains(name), row.fate) {
+        let new_fate = |name: &Sha256, row: &FetchedFile| match (there.contains_key(name), row.fate) {
             (true, RemoteFate::Missing) => Some(RemoteFate::Present),
             (false, RemoteFate::Present | RemoteFate::Missing) if !is_complete => None,
             (false, fate) if fate == RemoteFate::Present || row.is_long_gone(now_ms) => Some(RemoteFate::Missing),
             _ => None,
         };
         let mut news = ListingNews::default();
+        for (name, (source, row)) in &self.rows {
+            let is_listable = self.sources.is_recursive || *source == self.sources.own;
+            let has_left = match there.get(name) {
+                _ if row.fate == RemoteFate::Deleted => true,
+                // A file that is known by its contents may get a new time with each download.
+                Some(file) => {
+                    file.modified_ms.is_some()
+                        && row.checksum != Some(row.version)
+                        && row.version != listed_version(file)
+                }
+                None => row.fate == RemoteFate::Missing || (is_complete && is_listable),
+            };
+            if has_left {
+                news.departures.add(*name, *row);
+            }
+        }
         for source in self.sources.both() {
             for fate in [RemoteFate::Present, RemoteFate::Missing] {
                 // The rows of a recursive step may belong to subfolders, which this listing lacks.

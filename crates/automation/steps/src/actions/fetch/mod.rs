@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `known`, `choice` | the files that were fetched before, and those to fetch now |
 //! | `unfinished` | files that a writer still has |
-//! | `copies` | fetched files that appear again elsewhere, or in another form |
+//! | `departures`, `copies` | fetched files that leave their paths, and appear again elsewhere, or in another form |
 //! | `folder_links` | files that a link makes appear twice |
 //! | `former_addresses` | fetched files after a change of the site or its address |
 //! | `lost_period` | files that a former cluster may have fetched from changing folders |
@@ -22,6 +22,7 @@
 
 mod choice;
 mod copies;
+mod departures;
 mod folder_links;
 mod former_addresses;
 mod known;
@@ -52,6 +53,7 @@ use parking_lot::Mutex;
 
 use self::choice::{Choice, Chosen, HELD_BACK, count_by_marker, is_excluded, keep_stable};
 use self::copies::archive_mark;
+use self::departures::Departures;
 use self::folder_links::LinkedFiles;
 use self::former_addresses::FormerAddresses;
 use self::known::{FetchedFiles, FolderSources, hash};
@@ -79,6 +81,7 @@ struct Fetching<'a> {
     known: Arc<FetchedFiles>,
     /// The folders of the first listing.
     listed_folders: OnceLock<Vec<String>>,
+    departures: OnceLock<Departures>,
     linked_files: OnceLock<LinkedFiles>,
     former_addresses: OnceLock<FormerAddresses>,
     other_steps: Vec<FetchPlace>,
@@ -124,6 +127,7 @@ impl StepRun<'_> {
             options,
             known,
             listed_folders: OnceLock::new(),
+            departures: OnceLock::new(),
             linked_files: OnceLock::new(),
             former_addresses: OnceLock::new(),
             other_steps,
@@ -316,6 +320,7 @@ impl Fetching<'_> {
         });
         let (news, chosen);
         (news, chosen, *tally) = choosing.await?;
+        self.departures.get_or_init(|| news.departures);
         for change in news.fates {
             self.run.change(change).await?;
         }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use flotilla_clock::now_ms;
 use flotilla_model::{
-    BlobId, Command, EncodedCommand, FetchedFile, FileStored, Protocol, PutCondition, Rejection, RemoteFate, RunChange,
-    Sha256,
+    BlobId, Command, EncodedCommand, Feature, FetchedFile, FileStored, Protocol, PutCondition, Rejection, RemoteFate,
+    RunChange, Sha256,
 };
 use flotilla_sites::{Presence, RemoteFile, Session, readable};
 
@@ -26,7 +26,8 @@ const MOVED: &str = "the same file was fetched from another folder: if this fold
                      add it to `exclude`; if the file is new, rename it at the site";
 const TOUCHED: &str = "an equal file was fetched from another folder: add this folder to `exclude`; \
                        unless it is a recycle bin or an archive, fetch it in a step without `recursive`";
-const POSSIBLY_MOVED: &str = "may be a duplicate: an equal file has left another folder. Add recycle bins to `exclude`";
+const POSSIBLY_MOVED: &str = "may be a duplicate: an equal file has left another path. Add recycle bins to `exclude`";
+const LIKELY_MOVED: &str = "an equal file has left another path, so the delivery of this one is held";
 const FORMER: &str = "the account has fetched the same file from a former site or address, a former folder or a paused schedule, \
                       so it stays at the site; if you need it again, upload it to the account";
 const LINKED: &str = "the same file was fetched under another path: add the link's name to `exclude`; \
@@ -50,7 +51,7 @@ enum Novelty {
         may_be_duplicate: bool,
         /// Only the time or the metadata differ from the last version.
         has_same_contents: bool,
-        may_be_moved: bool,
+        sign_of_copy: Option<CopySign>,
     },
     /// The download has consumed a message with the stored contents. A person decides whether it is due twice.
     RepeatedMessage,
@@ -108,7 +109,10 @@ impl Fetching<'_> {
                 novelty = Novelty::Linked(link);
             }
             match novelty {
-                Novelty::New { version, .. } => {
+                Novelty::New { version, sign_of_copy, .. } => {
+                    if self.holds_copy(sign_of_copy) {
+                        self.hold_download(download).await?;
+                    }
                     self.mark_conversion(session, &download.file.path).await?;
                     self.hold_if_uncertain(session, download, tally).await?;
                     commands.push(self.storing(download, version));
@@ -183,14 +187,14 @@ impl Fetching<'_> {
             if self.may_be_from_former_address(download) {
                 return Ok(Novelty::Undecided(UNDECIDED));
             }
-            let may_be_moved = match self.sign_of_copy(download).await? {
+            let sign_of_copy = match self.sign_of_copy(download).await? {
                 Some(CopySign::SameVersion) => return Ok(Novelty::Undecided(MOVED)),
                 Some(CopySign::TimeOfMove) => return Ok(Novelty::Undecided(TOUCHED)),
-                sign => sign.is_some(),
+                sign => sign,
             };
             let has_same_contents =
                 self.row(file).is_some_and(|row| row.is_repeated_by(sha256, download.stored.length));
-            return Ok(Novelty::New { version, may_be_duplicate: false, has_same_contents, may_be_moved });
+            return Ok(Novelty::New { version, may_be_duplicate: false, has_same_contents, sign_of_copy });
         };
         let earlier = if row.version == sha256 { Some(sha256) } else { self.checksum_of(row).await? };
         if earlier == Some(sha256) {
@@ -209,7 +213,14 @@ impl Fetching<'_> {
             return Ok(Novelty::Undecided(UNDECIDED));
         }
         // The cluster would ignore a second file with the row's version.
-        Ok(Novelty::New { version: sha256, may_be_duplicate, has_same_contents: false, may_be_moved: false })
+        Ok(Novelty::New { version: sha256, may_be_duplicate, has_same_contents: false, sign_of_copy: None })
+    }
+
+    fn holds_copy(&self, sign: Option<CopySign>) -> bool {
+        let state = self.run.state();
+        sign == Some(CopySign::Likely)
+            && state.holds_repeated_fetches(&self.run.work.event)
+            && state.formats().has(Feature::OutsideServers)
     }
 
     fn storing(&self, download: &Downloaded<'_>, version: Sha256) -> Command {
@@ -289,14 +300,14 @@ impl Fetching<'_> {
                 tally.doubt(path, REPEAT_HELD);
                 download.blob
             }
-            Novelty::New { may_be_duplicate, has_same_contents, may_be_moved, .. } => {
+            Novelty::New { may_be_duplicate, has_same_contents, sign_of_copy, .. } => {
                 tally.fetched.push(path.clone());
                 if *has_same_contents {
                     let is_held = self.run.state().holds_repeated_fetches(&self.run.work.event);
                     tally.doubt(path, if is_held { SAME_CONTENTS_HELD } else { SAME_CONTENTS });
                 }
-                if *may_be_moved {
-                    tally.doubt(path, POSSIBLY_MOVED);
+                if sign_of_copy.is_some() {
+                    tally.doubt(path, if self.holds_copy(*sign_of_copy) { LIKELY_MOVED } else { POSSIBLY_MOVED });
                 }
                 if *may_be_duplicate {
                     tally.doubt(path, "may be a duplicate: the checksum of the earlier file is no longer known");
