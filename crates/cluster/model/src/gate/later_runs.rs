@@ -2,7 +2,7 @@
 //! depends on its name until then.
 
 use super::passage::Recipient;
-use super::shares::{awaited_sharing, has_entered_share};
+use super::shares::{awaited_sharing, digest_of_share, has_entered_share};
 use super::standing::is_shared;
 use crate::Feature;
 use crate::files::{FileRecord, WayIn};
@@ -83,8 +83,9 @@ pub(super) fn doubles_shared_copy(
     to: &FilePath,
     file: &FileRecord,
 ) -> bool {
-    let is_in_share = |path: &FilePath| state.share_around(account, path).is_some();
-    if !state.formats().has(Feature::BalancedDays) || !is_in_share(to) || is_in_share(from) {
+    let Some(share) = state.share_around(account, to) else { return false };
+    let is_in_share = |path: &FilePath| state.place(account, path.as_str()).is_within(&share);
+    if !state.formats().has(Feature::BalancedDays) || is_in_share(from) {
         return false;
     }
     let will_share = |run: &EventRecord| {
@@ -95,7 +96,14 @@ pub(super) fn doubles_shared_copy(
     };
     let keeps_contents =
         || way == WayIn::Copy || runs::contents_selected_by_others(state, account).any(|blob| blob == file.blob);
-    let was_shared_by_step = has_entered_share(state, file.transfer)
+    // An upload into another shared folder has a record of its own.
+    let has_entered = if state.share_around(account, from).is_some() {
+        let recipient = Recipient::SharedFolder(digest_of_share(&share.owner, &share.path));
+        state.gate.records_of(file.transfer).any(|(key, _)| key.recipient == recipient)
+    } else {
+        has_entered_share(state, file.transfer)
+    };
+    let was_shared_by_step = has_entered
         && state.transfer(file.transfer).is_some_and(|row| row.account == *account && !is_in_share(&row.path));
     was_shared_by_step
         || state.queue.events_of_contents(file.blob).any(will_share)

@@ -107,3 +107,16 @@ fn a_sender_does_not_share_a_payment_that_a_step_shares() {
     apply(&mut state, [route("a", "file.scheduled.s", steps)]);
     assert_eq!(refusals(&state, "pay1", "out/y"), [true, false]);
 }
+
+#[test]
+fn a_sender_does_not_move_a_payment_between_shares_beside_the_copy_of_a_step() {
+    let mut state = sharing(guarded_with(step(ActionKind::Copy, r#""folder":"out""#)));
+    let folders = StoredSetting::SharedFolders(vec![crate::shared_folders::shared("drafts", "a", "two")]);
+    apply(&mut state, [crate::account_settings::group("drafters", vec![folders])]);
+    let id = arrives(&mut state, "two/x", 1);
+    change(&mut state, id, RunChange::Guard(Box::new(with_id("1"))));
+    assert_eq!(refusals(&state, "two/x", "out/y"), [true, true]);
+
+    assert!(finishes(&mut state, id, &[place(&["out/x"], false)]));
+    assert_eq!(refusals(&state, "two/x", "out/y"), [true, true]);
+}
