@@ -164,7 +164,8 @@ pub(super) fn put_administrator(
     let password = password.or(old.as_ref().map(|row| &row.password)).ok_or(PasswordMissing)?.clone();
     if let Some(old) = &old {
         state.integrations.provisioning().check_stays(name, &old.password, &password)?;
-        crate::integrations::check_leaver_stays_out(state, name, &old.password, &password, || {
+        let login = crate::names::LoginName::Administrator(name.clone());
+        crate::integrations::check_leaver_stays_out(state, &login, old.enabled, &old.password, &password, || {
             let all = &state.administrators;
             let has_any = all.certificates().values().any(|row| row.owner == *name)
                 || all.api_tokens().values().any(|row| row.owner == *name);

@@ -3,6 +3,7 @@
 
 use super::{Integrations, ProvisionedKey};
 use crate::mention::Mention;
+use crate::names::LoginName;
 use crate::{
     AccountName, ChangeSshAccess, Command, Feature, Password, PasswordRevivesLeaver, PutAccount, PutIntegration,
     Rejection, RemovalLiftsLockOut, RemoveAdministratorCertificate, RemoveIntegration, SetAdministratorEnabled,
@@ -26,14 +27,20 @@ impl Integrations {
 }
 
 /// Refuses to make a leaver's login local while other ways in would reopen with it. `steps` returns the steps that close them.
+///
+/// A provider may never report a departure, so an enabled person whose sign-on is overdue counts as a leaver.
 pub(crate) fn check_leaver_stays_out(
     state: &State,
-    name: &AccountName,
+    login: &LoginName,
+    is_enabled: bool,
     old: &Password,
     new: &Password,
     steps: impl FnOnce() -> Vec<String>,
 ) -> Result<(), Rejection> {
-    let leaver = old.directory_person().filter(|person| person.is_gone && new.directory_person().is_none());
+    let (LoginName::Partner(name) | LoginName::Administrator(name)) = login;
+    let is_overdue = || is_enabled && crate::reviews::needs_sign_on(state, login, state.header.clock_ms);
+    let leaver =
+        old.directory_person().filter(|person| new.directory_person().is_none() && (person.is_gone || is_overdue()));
     let Some(leaver) = leaver.filter(|_| state.formats().has(Feature::StaffPermits)) else { return Ok(()) };
     let steps = steps().join(", and ");
     if steps.is_empty() {

@@ -24,7 +24,9 @@ pub enum IntegrationRejection {
         steps_before_removal(*has_scim_user)
     )]
     RemovalLiftsLockOut { name: AccountName, provider: IntegrationName, has_scim_user: bool },
-    #[error("{name} has left {provider}, and a local password would let the leaver back in: first {steps}")]
+    #[error(
+        "{name} has left {provider} or no longer signs on there, and a local password would let the leaver back in: first {steps}"
+    )]
     PasswordRevivesLeaver { name: AccountName, provider: IntegrationName, steps: String },
 }
 

@@ -45,7 +45,8 @@ pub(crate) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
         Some(old) => {
             state.integrations.provisioning().check_stays(name, &old.password, &password)?;
             let steps = || steps_to_shut_out(state, name, &settings);
-            crate::integrations::check_leaver_stays_out(state, name, &old.password, &password, steps)?;
+            let login = crate::names::LoginName::Partner(name.clone());
+            crate::integrations::check_leaver_stays_out(state, &login, old.enabled, &old.password, &password, steps)?;
         }
         None => crate::grants::check_account_name(state, name)?,
     }

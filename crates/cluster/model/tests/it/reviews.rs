@@ -298,3 +298,21 @@ fn credentials_stop_unless_the_provider_has_vouched_in_time() {
     apply(&mut state, vec![signed_on("1", day(140))]);
     assert!(works(&state, 159) && !works(&state, 160));
 }
+
+#[test]
+fn a_local_password_does_not_reopen_the_keys_of_a_person_who_no_longer_signs_on() {
+    let mut state = upgraded();
+    apply(&mut state, with_provider(CREATED_MS));
+    let key = SshAccessChange::PutKey(crate::ssh::key("one", ""));
+    apply(&mut state, vec![change("vouched", key), text(parameter_names::SIGN_ON_DAYS, "30")]);
+
+    for (days, enabled, is_refused) in [(29, true, false), (31, true, true), (31, false, false)] {
+        let mut state = state.clone();
+        let now_ms = CREATED_MS + days * DAY_MS;
+        let put = || PutAccount::new(name("vouched"), now_ms);
+        apply(&mut state, vec![Command::Partners(PutAccount(PutAccount { enabled: Some(enabled), ..put() }))]);
+        let password = Some(Password::Hash("given".to_owned()));
+        let result = state.apply(&Command::Partners(PutAccount(PutAccount { password, ..put() })));
+        assert_eq!(result.is_err_and(|refusal| refusal.to_string().contains("no longer signs on")), is_refused);
+    }
+}
