@@ -219,7 +219,7 @@ pub fn detail(state: &State, id: u64, row: &ApprovalRequest) -> ApprovalDetail {
                 approvals::remarks_on_request(state, id),
                 configuration::undone_by_request(state, id),
                 approvals::kept_by_request(state, id).unwrap_or_default(),
-                super::mappings::dropped_by_request(state, id, row).unwrap_or_default(),
+                super::mappings::dropped_by_request(state, id).unwrap_or_default(),
                 Vec::from_iter(configuration::upload_wait_of_request(differences.len())),
             ];
             (differences.into_iter().map(|one| change_view(state, one)).collect(), remarks.concat(), None)

@@ -1,10 +1,10 @@
 //! Mappings from the groups of a directory or provider to local groups and roles.
 
+use std::collections::BTreeSet;
+
 use flotilla_config::{DirectorySettings, PartnerMapping, RoleMapping, SignOnSettings};
 use flotilla_ldap::normal_dn;
-use flotilla_model::{
-    Administrator, AdministratorRole, ApprovalRequest, GroupName, Integration, IntegrationName, State, approvals,
-};
+use flotilla_model::{Administrator, AdministratorRole, GroupName, Integration, IntegrationName, State, approvals};
 
 use super::integrations::{DIRECTORY, settings_of};
 use crate::error::ApiError;
@@ -83,9 +83,14 @@ pub(super) fn dropped_roles(before: &State, name: &IntegrationName, new: &Integr
     warnings
 }
 
-/// Like [`dropped_roles`], for the approver of a change to one integration.
-pub(super) fn dropped_by_request(state: &State, id: u64, row: &ApprovalRequest) -> Option<Vec<String>> {
-    let name = IntegrationName::parse(&row.subject).ok().filter(|_| row.operation == "integration.put")?;
+/// Like [`dropped_roles`], for the approver of a request.
+pub(super) fn dropped_by_request(state: &State, id: u64) -> Option<Vec<String>> {
+    let people = state.administrators.values().filter_map(|row| row.password.directory_person());
+    let sources: BTreeSet<_> = people.map(|person| &person.directory).collect();
+    if sources.is_empty() {
+        return None;
+    }
     let after = approvals::state_after_request(state, id).ok()?;
-    Some(dropped_roles(state, &name, after.integrations.get(&name)?))
+    let dropped = |name: &IntegrationName| Some(dropped_roles(state, name, after.integrations.get(name)?));
+    Some(sources.into_iter().filter_map(dropped).flatten().collect())
 }

@@ -117,27 +117,11 @@ pub(super) fn with_kept(
     mut response: Versioned<Done>,
 ) -> Versioned<Done> {
     let state = admin.view().state;
-    response.document.remedies.extend(reset.as_ref().and_then(|owner| detachment_warning(former, &state, owner)));
+    response
+        .document
+        .remedies
+        .extend(reset.as_ref().and_then(|owner| grants::detached_from_source(former, &state, owner)));
     let kept = reset.map(|owner| grants::kept_credentials(&state, &owner));
     response.document.still_valid.extend(kept.iter().flatten().map(ToString::to_string));
     response
-}
-
-/// The warning for a password that makes a login local, with a leaver's ways in that reopen. `former` is the state before that password.
-pub(super) fn detachment_warning(former: &State, state: &State, owner: &LoginName) -> Option<String> {
-    let warning = grants::detached_from_source(former, owner)?;
-    let LoginName::Partner(name) = owner else { return Some(warning) };
-    if !former.partners.login_row(name).is_some_and(|row| row.password.is_gone()) {
-        return Some(warning);
-    }
-    let partners = state.integrations.as2_partners_of(name.as_str());
-    let mut reopened: Vec<_> = partners.iter().map(|partner| format!("the AS2 partner {partner}")).collect();
-    // The cluster knows only the CAs, not the certificates that they have issued.
-    if state.parameters.effective("Sftp.certificateAuthorities", None).is_some_and(|row| !row.value.is_empty()) {
-        reopened.push(format!("any SSH certificate for {name} from a CA in Sftp.certificateAuthorities"));
-    }
-    if reopened.is_empty() {
-        return Some(warning);
-    }
-    Some(format!("{warning}; these work again while {name} is enabled, so check them: {}", reopened.join(", ")))
 }

@@ -4,7 +4,7 @@ use super::lock_outs::credentials_at_reset;
 use crate::grants::{kept_credentials, kept_in_words, left_by, remedies_after};
 use crate::names::LoginName;
 use crate::{
-    AccountName, AdministratorRole, Command, LastAdministrator, PutAccount, PutAdministrator, Rejection,
+    AccountName, AdministratorRole, Command, LastAdministrator, PutAccount, PutAdministrator, Rejection, RemoveAccount,
     RemoveAdministrator, SetAdministratorEnabled, State,
 };
 
@@ -54,6 +54,10 @@ pub fn remedies_if_disabled(state: &State, name: &AccountName) -> Vec<String> {
 pub fn kept_by_request(state: &State, request: u64) -> Option<Vec<String>> {
     let row = state.approvals.requests().get(&request)?;
     let change = state.approvals.stored_change(request, row).ok()?;
+    if let Command::Partners(RemoveAccount { name }) = &change.command {
+        return crate::grants::recreated_by_source(state, &LoginName::Partner(name.clone())).map(|remark| vec![remark]);
+    }
+
     let owners: Vec<_> = change.commands().iter().filter_map(|command| reset_owner(state, command)).collect();
     let leaver = leaver_in(state, &change.command);
     if owners.is_empty() && leaver.is_none() {
@@ -68,7 +72,7 @@ pub fn kept_by_request(state: &State, request: u64) -> Option<Vec<String>> {
         let (LoginName::Partner(name) | LoginName::Administrator(name)) = owner;
         let kept = kept_in_words(&kept_credentials(&after, owner));
         remarks.extend(kept.map(|kept| format!("with the new password of {name}, {kept}")));
-        remarks.extend(crate::grants::detached_from_source(state, owner));
+        remarks.extend(crate::grants::detached_from_source(state, &after, owner));
     }
     if let Some(name) = leaver {
         let kept = kept_in_words(&left_by(&after, name.as_str()));

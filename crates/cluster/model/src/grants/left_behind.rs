@@ -247,7 +247,7 @@ pub fn recreated_by_source(former: &State, owner: &LoginName) -> Option<String> 
 }
 
 /// The warning for a new password that takes a login away from its directory or provider. `former` is the state before that password.
-pub fn detached_from_source(former: &State, owner: &LoginName) -> Option<String> {
+pub fn detached_from_source(former: &State, state: &State, owner: &LoginName) -> Option<String> {
     let (name, password) = match owner {
         LoginName::Partner(name) => (name, &former.partners.login_row(name)?.password),
         LoginName::Administrator(name) => (name, &former.administrators.get(name)?.password),
@@ -256,7 +256,27 @@ pub fn detached_from_source(former: &State, owner: &LoginName) -> Option<String>
     let source = &person.directory;
     let effect =
         if person.is_gone { "the departure that it has reported no longer ends" } else { "leaving it will not end" };
-    Some(format!("the password makes {name} a local login, independent of {source}: {effect} the person's access"))
+    let warning =
+        format!("the password makes {name} a local login, independent of {source}: {effect} the person's access");
+
+    let was_closed = person.is_gone || crate::reviews::needs_sign_on(former, owner, former.header.clock_ms);
+    let is_partner = matches!(owner, LoginName::Partner(_));
+    let reopened = if was_closed && is_partner { ways_in_by_name(state, name) } else { Vec::new() };
+    if reopened.is_empty() {
+        return Some(warning);
+    }
+    Some(format!("{warning}; these work again while {name} is enabled, so check them: {}", reopened.join(", ")))
+}
+
+/// The ways into an account that are not stored with it.
+fn ways_in_by_name(state: &State, name: &AccountName) -> Vec<String> {
+    let partners = state.integrations.as2_partners_of(name.as_str());
+    let mut ways: Vec<_> = partners.iter().map(|partner| format!("the AS2 partner {partner}")).collect();
+    // The cluster knows only the CAs, not the certificates that they have issued.
+    if state.parameters.effective("Sftp.certificateAuthorities", None).is_some_and(|row| !row.value.is_empty()) {
+        ways.push(format!("any SSH certificate for {name} from a CA in Sftp.certificateAuthorities"));
+    }
+    ways
 }
 
 /// The administrators who have lost their role in one change, such as the removal of their provider.

@@ -1,7 +1,7 @@
 //! Describes a plan: the old and new values of each changed item, and what the routes mean for their partners.
 
 use flotilla_api::{ItemAction, ItemChange, KeyChange};
-use flotilla_model::grants::{kept_credentials, kept_in_words};
+use flotilla_model::grants::{detached_from_source, kept_credentials, kept_in_words};
 use flotilla_model::reviews::LoginName;
 use flotilla_model::{
     AccountName, Integration, IntegrationName, KindPattern, SshKey, State, Step, compare_fields, routes,
@@ -14,7 +14,6 @@ use super::reader::Entry;
 use super::references::secret_name;
 use super::stored;
 use super::writer::inline;
-use crate::resources::new_password::detachment_warning;
 use crate::resources::route_reach::{reach, total_deletions};
 
 /// A longer list shows only the entries that differ.
@@ -148,7 +147,7 @@ impl Planner<'_> {
         }
         let owner = LoginName::Partner(name);
         let kept = kept_in_words(&kept_credentials(&self.state, &owner));
-        let remarks: Vec<_> = detachment_warning(original, &self.state, &owner).into_iter().chain(kept).collect();
+        let remarks: Vec<_> = detached_from_source(original, &self.state, &owner).into_iter().chain(kept).collect();
         (!remarks.is_empty()).then(|| format!("{item}.password: {}", remarks.join("; ")))
     }
 
