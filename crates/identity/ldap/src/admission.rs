@@ -6,8 +6,9 @@ use flotilla_clock::now_ms;
 use flotilla_config::{PartnerMapping, RoleMapping};
 use flotilla_model::{
     Account, AccountName, Administrator, AdministratorRole, ChangeSshAccess, Command, DirectoryPerson, EncodedCommand,
-    GroupName, IntegrationName, Origin, Password, PutAccount, PutAdministrator, Rejection, SetAdministratorEnabled,
-    SshAccessChange, SshKey, SshKeyTooLong, State, StoredSetting, TooManySshKeys, VersionedRow,
+    GroupName, IntegrationName, Origin, Password, PutAccount, PutAdministrator, Rejection,
+    RemoveAdministratorCertificate, SetAdministratorEnabled, SshAccessChange, SshKey, SshKeyTooLong, State,
+    StoredSetting, TooManySshKeys, VersionedRow,
 };
 use flotilla_replicated_log::{ProposalError, ReplicatedLog};
 use flotilla_ssh_keys::NewKeys;
@@ -264,11 +265,16 @@ impl Source<'_> {
     }
 
     /// Disables an administrator, which ends their sessions and API tokens.
-    pub fn without_administrator(&self, row: &Administrator) -> Vec<Command> {
-        let Some(person) = row.password.directory_person().filter(|_| row.enabled || row.is_dormant) else {
-            return Vec::new();
-        };
+    pub fn without_administrator(&self, state: &State, row: &Administrator) -> Vec<Command> {
+        let Some(person) = row.password.directory_person() else { return Vec::new() };
         let name = row.name.clone();
+        if !row.enabled && !row.is_dormant {
+            // A lock-out by staff leaves the row unmarked, so enabling it would let the leaver's certificates in.
+            let certificates = state.administrators.certificates().iter();
+            let own = certificates.filter(|(_, certificate)| certificate.owner == name && !person.is_gone);
+            let removal = |fingerprint| RemoveAdministratorCertificate { administrator: name.clone(), fingerprint };
+            return own.map(|(hash, _)| self.attributed(&removal(*hash).into())).collect();
+        }
         let disable = Command::Administrators(SetAdministratorEnabled {
             name: name.clone(),
             is_enabled: false,

@@ -352,7 +352,7 @@ impl Directories {
             let commands = match find(person).await?.map(|person| source.administrator(state, &person)) {
                 Some(Ok((_, commands))) => commands,
                 Some(Err(refusal)) if !is_shut_out(&refusal) => Vec::new(),
-                _ => source.without_administrator(row),
+                _ => source.without_administrator(state, row),
             };
             let _ = record(self.log.as_ref(), commands).await;
         }

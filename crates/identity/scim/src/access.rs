@@ -100,7 +100,7 @@ impl Provisioner<'_> {
     pub(crate) fn without_administrator(&self, state: &State, person: &str) -> Vec<Command> {
         self.source
             .administrator_of(state, person)
-            .map(|row| self.source.without_administrator(row))
+            .map(|row| self.source.without_administrator(state, row))
             .unwrap_or_default()
     }
 

@@ -1,8 +1,8 @@
 //! Lock-outs by staff, which neither a removal nor the provider may lift.
 
 use flotilla_model::{
-    EncodedCommand, Origin, RemovalLiftsLockOut, RemoveAccount, RemoveIntegration, SetAdministratorEnabled,
-    StoredSetting,
+    AddAdministratorCertificate, EncodedCommand, Origin, RemovalLiftsLockOut, RemoveAccount, RemoveIntegration,
+    SetAdministratorEnabled, StoredSetting,
 };
 
 use super::*;
@@ -114,4 +114,28 @@ async fn one_command_locks_out_an_administrator_who_is_gone() {
     });
     company.patch(&user, json!([{"op": "replace", "path": "active", "value": true}])).await;
     assert!(!company.log.state().administrators.get(&ann()).unwrap().enabled);
+}
+
+#[tokio::test]
+async fn an_administrator_who_leaves_while_locked_out_loses_their_certificates() {
+    let company = Company::new();
+    let user = company.user("ann").await;
+    let operators = json!({"displayName": "Operators", "externalId": "7f-ops", "members": [member(&user)]});
+    company.create("Groups", operators).await;
+    company.log.apply(Command::from(AddAdministratorCertificate {
+        administrator: ann(),
+        fingerprint: flotilla_model::Sha256([1; 32]),
+        subject: "CN=ann".to_owned(),
+        description: String::new(),
+        not_before_ms: 0,
+        not_after_ms: u64::MAX,
+        created_by: "ann".to_owned(),
+        now_ms: 1,
+    }));
+    company.log.apply(Command::from(SetAdministratorEnabled { name: ann(), is_enabled: false, now_ms: 1 }));
+
+    for (is_active, certificates) in [(true, 1), (false, 0)] {
+        company.patch(&user, json!([{"op": "replace", "path": "active", "value": is_active}])).await;
+        assert_eq!(company.log.state().administrators.certificates().len(), certificates);
+    }
 }
