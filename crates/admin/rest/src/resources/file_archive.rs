@@ -146,11 +146,8 @@ pub(crate) async fn list(
     let wanted = ArchiveFilter::new(&state, query.into_inner(), scope)?.with_packed_files(&admin).await?;
     let found = move || {
         let mut rows = wanted.find(&state).peekable();
-        let items: Vec<_> = rows
-            .by_ref()
-            .take(limit)
-            .map(|(number, row)| wanted.scope.shown(&state, describe(&state, number, row)))
-            .collect();
+        let items: Vec<_> =
+            rows.by_ref().take(limit).map(|(number, row)| describe(&state, &wanted.scope, number, row)).collect();
         let next_cursor = items.last().filter(|_| rows.peek().is_some()).map(|row| row.id);
         let sizes = items.iter().map(|row| row.size_bytes).chain(rows.map(|(_, row)| row.length));
         let add = |(files, bytes): (u64, u64), size: u64| (files + 1, bytes.saturating_add(size));
@@ -178,7 +175,7 @@ pub async fn search(
             "size" => SortKey::Number(row.length),
             _ => SortKey::Number(*number),
         });
-        (found.map(|(number, row)| wanted.scope.shown(&state, describe(&state, number, row))), bytes)
+        (found.map(|(number, row)| describe(&state, &wanted.scope, number, row)), bytes)
     };
     web::block(found).await.map_err(|error| ApiError::internal(error.to_string()))
 }
@@ -194,7 +191,7 @@ async fn show(
     id: web::Path<u64>,
 ) -> Result<web::Json<ArchivedFileView>, ApiError> {
     let state = admin.view().state;
-    Ok(web::Json(scope.shown(&state, describe(&state, *id, find(&state, *id, &scope)?))))
+    Ok(web::Json(describe(&state, &scope, *id, find(&state, *id, &scope)?)))
 }
 
 /// Reads the latest state, because a node that is cut off must not serve a file that was removed or rejected meanwhile.
@@ -270,8 +267,9 @@ async fn remove_of_account(
     Ok(done(&admin.change(&caller, Command::Files(RemoveArchivedFiles { files })).await?))
 }
 
-fn describe(state: &State, number: u64, row: &ArchivedFile) -> ArchivedFileView {
-    ArchivedFileView {
+fn describe(state: &State, scope: &Scope, number: u64, row: &ArchivedFile) -> ArchivedFileView {
+    let arrival = if let ArchivedAs::Received(arrival) = &row.kind { Some(arrival) } else { None };
+    let view = ArchivedFileView {
         id: number,
         account: row.account.to_string(),
         is_of_removed_account: !row.knows_account(state, &row.account),
@@ -279,7 +277,7 @@ fn describe(state: &State, number: u64, row: &ArchivedFile) -> ArchivedFileView 
         path: row.path.to_string(),
         destination: row.delivery().map(|delivery| delivery.destination.name.clone()),
         is_to_account: row.receiver().is_some(),
-        remote: if let ArchivedAs::Received(arrival) = &row.kind { Some(arrival.remote.clone()) } else { None },
+        remote: arrival.map(|arrival| scope.shown_remote(state, &row.account, arrival.protocol, &arrival.remote)),
         size_bytes: row.length,
         sha256: row.sha256.to_string(),
         transfer: row.transfer.0,
@@ -287,5 +285,6 @@ fn describe(state: &State, number: u64, row: &ArchivedFile) -> ArchivedFileView 
         kept_until: from_ms(row.kept_until_ms(state)),
         is_withheld: state.contents.is_held(row.blob),
         is_unavailable: !flotilla_model::contents::is_available(state, row.blob),
-    }
+    };
+    scope.shown(state, view)
 }

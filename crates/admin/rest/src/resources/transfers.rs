@@ -321,6 +321,7 @@ fn describe(state: &State, visible: &VisibleTransfer<'_>, scope: &Scope) -> Tran
             let failure = super::site_pause::wait_of_event(state, own_event)
                 .or_else(|| row.standing().failure.map(str::to_owned));
             TransferView {
+                remote: scope.shown_remote(state, &row.account, row.protocol, &row.remote),
                 failure,
                 holds: scope.shown(state, holds),
                 undelivered: kind,

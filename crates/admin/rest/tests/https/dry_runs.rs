@@ -12,6 +12,10 @@ use crate::queue::add_account;
 
 /// Stores a file for `ann`.
 fn store(log: &MemoryLog, path: &str, blob: u128) -> TransferId {
+    store_from(log, path, blob, Protocol::Https, "10.0.0.9:5555")
+}
+
+pub(crate) fn store_from(log: &MemoryLog, path: &str, blob: u128, protocol: Protocol, remote: &str) -> TransferId {
     let stored = log.apply(Command::from(FileStored {
         account: AccountName::parse("ann").unwrap(),
         path: FilePath::parse(path).unwrap(),
@@ -20,8 +24,8 @@ fn store(log: &MemoryLog, path: &str, blob: u128) -> TransferId {
         sha256: Sha256([3; 32]),
         holders: vec![NodeId(1), NodeId(2)],
         node: NodeId(2),
-        protocol: Protocol::Https,
-        remote: "10.0.0.9:5555".to_owned(),
+        protocol,
+        remote: remote.to_owned(),
         condition: PutCondition::Any,
         started_ms: NOW_MS,
         now_ms: NOW_MS,

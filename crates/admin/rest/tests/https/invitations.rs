@@ -159,7 +159,7 @@ async fn a_route_that_mails_links_warns_while_links_are_off() {
 }
 
 #[actix_web::test]
-async fn the_keys_invitations_and_links_of_a_moved_partner_withhold_its_former_manager() {
+async fn the_keys_invitations_links_and_files_of_a_moved_partner_withhold_its_former_manager() {
     let harness = on_time().await;
     let root = harness.local();
     let mail = MAIL.replace("[parameters]", "[parameters]\n\"Links.enabled\" = \"true\"");
@@ -187,6 +187,8 @@ async fn the_keys_invitations_and_links_of_a_moved_partner_withhold_its_former_m
     uwe.add_ssh_keys("ann", &document(json!({"public_keys": key}))).await.unwrap();
     let invitation = uwe.invite_login("ann", &document(json!({}))).await.unwrap();
     assert_eq!(invitation.made_by, "uwe");
+    let transfer =
+        crate::dry_runs::store_from(&harness.log, "x", 1, flotilla_model::Protocol::Admin, "uwe from 192.0.2.1");
 
     root.put_account("ann", &document(json!({"groups": ["retail"]})), None).await.unwrap();
     for (reader, maker) in [(&root, "uwe"), (&dora, "(withheld)")] {
@@ -194,6 +196,7 @@ async fn the_keys_invitations_and_links_of_a_moved_partner_withhold_its_former_m
         assert_eq!(reader.grants(&GrantQuery::default()).await.unwrap().items[0].made_by, maker);
         assert_eq!(reader.grant(invitation.id).await.unwrap().made_by, maker);
         assert_eq!(reader.link(link).await.unwrap().made_by, maker);
+        assert!(reader.transfer(transfer.0).await.unwrap().remote.starts_with(maker));
         assert_eq!(reader.link(local_link).await.unwrap().made_by, "local");
     }
     harness.stop().await;

@@ -10,7 +10,7 @@ use flotilla_api::{
 use flotilla_model::administrators::UnitView;
 use flotilla_model::grants::{administers, left_with};
 use flotilla_model::reviews::LoginName;
-use flotilla_model::{AccountName, EventId, Grant, State, TransferId};
+use flotilla_model::{AccountName, EventId, Grant, Protocol, State, TransferId};
 use serde_json::{Value, json};
 
 use super::{Caller, Scope};
@@ -29,8 +29,21 @@ impl Scope {
 
     /// Like [`Self::shown_maker`], for an invitation or link. It stays listed even if its maker has left no credential behind.
     pub(crate) fn shown_grant_maker(&self, state: &State, grant: &Grant) -> String {
-        let is_hidden = self.is_of_delegate() && is_from_former_manager(state, grant);
+        let is_hidden = self.is_of_delegate() && is_former_manager(state, &grant.maker, &grant.account);
         String::from(if is_hidden { UnitView::NAME } else { grant.maker.as_str() })
+    }
+
+    /// Like [`Self::shown_maker`], for the origin of a file. If staff have put the file there, it reads `NAME from ADDRESS`.
+    pub(crate) fn shown_remote(
+        &self,
+        state: &State,
+        account: &AccountName,
+        protocol: Protocol,
+        remote: &str,
+    ) -> String {
+        let staff = remote.rsplit_once(" from ").filter(|_| protocol == Protocol::Admin && self.is_of_delegate());
+        let is_hidden = staff.is_some_and(|(name, _)| is_former_manager(state, name, account));
+        String::from(if is_hidden { UnitView::NAME } else { remote })
     }
 
     /// The answer without the names of other units.
@@ -42,12 +55,12 @@ impl Scope {
     }
 }
 
-fn is_from_former_manager(state: &State, grant: &Grant) -> bool {
+fn is_former_manager(state: &State, name: &str, account: &AccountName) -> bool {
     // Partners and routes have a space in their names as makers.
-    let Ok(maker) = AccountName::parse(&grant.maker) else { return false };
-    grant.maker != "local"
-        && !administers(state, &grant.maker, Some(&grant.account))
-        && !state.administrators.delegated_accounts(&maker).contains(&grant.account)
+    let Ok(staff) = AccountName::parse(name) else { return false };
+    name != "local"
+        && !administers(state, name, Some(account))
+        && !state.administrators.delegated_accounts(&staff).contains(account)
 }
 
 impl Caller {
