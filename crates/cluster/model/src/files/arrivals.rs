@@ -84,6 +84,9 @@ pub(super) fn arrive_moved(state: &mut State, arrival: &Arrival<'_>, routing: Ro
     if matches!(arrival.way, WayIn::Rename | WayIn::Copy) {
         let place = WorkFile { account: arrival.account.clone(), file: file.subject(arrival.path.clone()) };
         crate::outcomes::note_place(state, &place);
+        if event.is_none() && arrival.run.is_none() {
+            crate::reconciliation::note_new_name(state, account, path, file.transfer);
+        }
     }
     if event.is_some() && !is_new {
         crate::gate::note_run_by_name(state, file.transfer, file.blob);

@@ -9,7 +9,7 @@ use super::recording::{is_recording, record};
 use super::shares::shared_copy;
 use crate::gate;
 use crate::ids::TransferId;
-use crate::names::AccountName;
+use crate::names::{AccountName, FilePath};
 use crate::queue::{EventEnd, EventRecord};
 use crate::state::State;
 use crate::transfers::{self, MarkChange, Undelivered};
@@ -25,6 +25,17 @@ pub(crate) fn is_left_to(state: &State, owner: &AccountName, file: TransferId) -
     uploader_of(state, file).is_some_and(|uploader| uploader != owner)
         && crate::files::shares_folder(state, owner)
         && state.transfer(file).is_none_or(|row| FileLedger::of(row.facts(), u64::MAX).awaits_mailbox())
+}
+
+/// Follows a sender's rename or copy that starts no route.
+pub(crate) fn note_new_name(state: &mut State, account: &AccountName, path: &FilePath, file: TransferId) {
+    let is_left = is_recording(state)
+        && gate::awaits_other_owner(state, account, path, file)
+        && !gate::has_entered_share(state, file)
+        && state.transfer(file).is_some_and(|row| row.account == *account);
+    if is_left {
+        record(state, vec![(vec![file], FactKind::LeftToOwner)]);
+    }
 }
 
 /// Call this before a lost file is marked. If its delivery to the shared folder is on record, the loss needs a delivery of its own.

@@ -55,6 +55,8 @@ pub(super) enum FactKind {
     TwinRefused(Box<RefusedTwin>),
     /// The readers of a shared folder can take the file.
     Readable,
+    /// The sender has moved or copied a file that was at rest into a shared folder, from which a run of the owner takes it.
+    LeftToOwner,
 }
 
 /// A twin that the file seemed to repeat, until a late receipt refused it.

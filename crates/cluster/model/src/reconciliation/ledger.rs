@@ -109,6 +109,7 @@ impl<'a> FileLedger<'a> {
             FactKind::SideFile(_) | FactKind::HoldMail(_) => {}
             FactKind::TwinRefused(refused) => self.forget_twin(refused),
             FactKind::Readable => self.note_readable(fact),
+            FactKind::LeftToOwner => self.leave_to_owner(fact),
             FactKind::Split => self.is_split = true,
             FactKind::Truncated { .. } => {
                 for one in self.obligations.iter_mut().filter(|one| one.is_open()) {
@@ -333,6 +334,17 @@ impl<'a> FileLedger<'a> {
         } else if let Some(index) = self.position(|one| one.is_recheck && one.is_waiting()) {
             self.obligations[index].end = Some((fact.at_ms, Discharge::Ended(ClosureKind::Void, "")));
         }
+    }
+
+    /// The file's rest in its sender's folder was no delivery after all.
+    fn leave_to_owner(&mut self, fact: &Fact) {
+        let is_at_rest = self.copies.is_empty() && self.position(Obligation::is_open).is_none();
+        let rest = self.position(|one| one.is_delivered() && *one.destination == Addressee::Mailbox);
+        let Some(index) = rest.filter(|_| is_at_rest) else { return };
+        if let Some((_, discharge)) = &mut self.obligations[index].end {
+            *discharge = Discharge::Ended(ClosureKind::Void, "");
+        }
+        self.obligations.push(Obligation::new(&Addressee::Mailbox, Some(fact.at_ms)));
     }
 
     pub(super) fn is_in_mailbox(&self) -> bool {

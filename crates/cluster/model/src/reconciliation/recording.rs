@@ -201,6 +201,7 @@ impl Transfer {
             | FactKind::Status(_)
             | FactKind::Ended(_)
             | FactKind::TwinRefused(_)
+            | FactKind::LeftToOwner
             | FactKind::Readable => changes_ledger(),
         }
     }

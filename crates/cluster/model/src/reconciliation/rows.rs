@@ -88,6 +88,7 @@ impl Transfer {
                 FactKind::Read(kept) => is_visible(&kept.account),
                 FactKind::Received
                 | FactKind::Readable
+                | FactKind::LeftToOwner
                 | FactKind::Denied(_)
                 | FactKind::Split
                 | FactKind::Truncated { .. } => true,

@@ -200,3 +200,23 @@ fn a_twin_that_the_owner_sends_is_a_repetition_for_the_member() {
     assert!(release(&mut state, id, 1) && deliver(&mut state, id));
     assert_eq!(reported(&state), [0, 1, 0, 1, 0, 0]);
 }
+
+#[test]
+fn a_file_that_a_member_moves_into_the_share_is_open_until_the_owners_run_has_ended() {
+    let mut state = sharing(Vec::new());
+    let no_route = route("b", "file.received", Vec::new());
+    apply(&mut state, [schedule("out", guarded_with(send())), no_route, stored("b", "tmp/x", 1, 1)]);
+    assert_eq!(reported(&state), DELIVERED);
+    apply(&mut state, [relocate("b", "tmp/x", "payments/x")]);
+    assert_eq!(reported(&state), OPEN);
+    assert_eq!(reported(&crate::snapshots::golden_state("snapshot-v41-left-to-owner.bin", &state)), OPEN);
+
+    let mut overwritten = state.clone();
+    apply(&mut overwritten, [stored("b", "payments/x", 2, 1)]);
+    assert_eq!(reported(&overwritten), ENDED);
+
+    let id = run_with(&mut state, "out/x");
+    guard(&mut state, id);
+    assert!(deliver(&mut state, id));
+    assert_eq!(reported(&state), DELIVERED);
+}
