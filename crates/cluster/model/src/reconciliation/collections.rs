@@ -55,6 +55,14 @@ fn repeated_twin(state: &State, file: TransferId) -> Option<TransferId> {
     Some(if uploader_of(state, twin) == Some(&row.account) { twin } else { file })
 }
 
+/// Whether an attempt may have delivered the file, and none has done so for certain.
+fn has_unknown_outcome(state: &State, file: TransferId) -> bool {
+    let Some(row) = state.transfer(file) else { return gate::may_have_arrived(state, file) };
+    let ledger = FileLedger::of(row.facts(), u64::MAX);
+    let mut copies = ledger.copies.iter().filter(|copy| copy.handover.destination != Addressee::Mailbox).peekable();
+    copies.peek().is_some() && copies.all(|copy| !copy.is_certain)
+}
+
 /// Ends the waits of the members' files among `files`, unless a later run takes them. The run's reasons are not for the members.
 pub(super) fn note_collection(state: &mut State, event: &EventRecord, mut files: Vec<TransferId>, end: EventEnd) {
     files.retain(|file| is_left_to(state, &event.account, *file));
@@ -79,8 +87,16 @@ pub(super) fn note_collection(state: &mut State, event: &EventRecord, mut files:
             transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));
         } else {
             let kind = if is_completed { ClosureKind::Skipped } else { kind_of_abandonment(state, file, end) };
-            let reason = "a run of the shared folder's owner has ended without delivering the file";
-            facts.push((vec![file], FactKind::ended(Affected::Waiting, kind, reason, Vec::new())));
+            let closure = if has_unknown_outcome(state, file) {
+                let doubt = shared_copy(event, event.route.steps.len() as u32, file, None);
+                record(state, vec![(vec![file], FactKind::Doubted(Box::new(doubt)))]);
+                let reason = "a run of the shared folder's owner was given up";
+                FactKind::ended(Affected::RunAndWaiting(event.id), kind, reason, Vec::new())
+            } else {
+                let reason = "a run of the shared folder's owner has ended without delivering the file";
+                FactKind::ended(Affected::Waiting, kind, reason, Vec::new())
+            };
+            facts.push((vec![file], closure));
         }
     }
     record(state, facts);

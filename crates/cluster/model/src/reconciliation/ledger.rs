@@ -357,6 +357,9 @@ impl<'a> FileLedger<'a> {
 
     fn doubt(&mut self, fact: &'a Fact, handover: &'a Handover) {
         if self.same_copy(handover).is_none_or(|copy| copy.is_certain && handover.is_fallback) {
+            if handover.destination == Addressee::Mailbox && self.awaits_mailbox() {
+                self.claim(&handover.destination, Some((handover.run, handover.id.step)), fact.at_ms);
+            }
             let index = self.obligation_for(handover, handover.is_fallback, fact.at_ms);
             self.add_copy(fact, handover, index, fact.at_ms);
             let one = &mut self.obligations[index];

@@ -1,7 +1,7 @@
 //! Guarded files that lose their names, or are rejected, before a later step or run has delivered them.
 
 use flotilla_model::outcomes::FileOutcome::{Accepted, Failed, Held, Rejected};
-use flotilla_model::reconciliation::{Reconciler, ReconciliationScope};
+use flotilla_model::reconciliation::{Reconciler, Reconciliation, ReconciliationScope};
 
 use super::reconciliation::counts;
 use super::shares::{finishes, place, sharing};
@@ -19,11 +19,15 @@ fn upload(state: &State) -> &Transfer {
 }
 
 /// The first upload in its sender's report.
-fn reported(state: &State) -> [u64; 6] {
+fn report(state: &State) -> Reconciliation {
     let accounts = Some([(upload(state).account.clone(), 0)].into());
     let mut reconciler = Reconciler::new(ReconciliationScope { until_ms: u64::MAX, accounts, ..Default::default() });
     reconciler.add(upload(state));
-    counts(&reconciler.finish())
+    reconciler.finish()
+}
+
+fn reported(state: &State) -> [u64; 6] {
+    counts(&report(state))
 }
 
 fn is_skipped(state: &State) -> bool {
@@ -219,4 +223,20 @@ fn a_file_that_a_member_moves_into_the_share_is_open_until_the_owners_run_has_en
     guard(&mut state, id);
     assert!(deliver(&mut state, id));
     assert_eq!(reported(&state), DELIVERED);
+}
+
+#[test]
+fn an_unknown_outcome_that_the_owner_discards_stays_unknown_for_the_member() {
+    let mut state = sharing(Vec::new());
+    apply(&mut state, [schedule("out", guarded_with(send())), route("b", "file.received", Vec::new())]);
+    apply(&mut state, [stored("b", "payments/x", 1, 1)]);
+    let id = run_with(&mut state, "out/x");
+    guard(&mut state, id);
+    propose(&mut state, id, RunChange::Deliveries { files: vec![(0, DeliveryState::InDoubt)] });
+    ended(&mut state, id, WorkEnd::OutcomeUnknown { step: 3, reason: "no reply".to_owned() });
+    apply(&mut state, [remove("a", "out/x")]);
+
+    decide(&mut state, id, EventAction::Discard);
+    assert_eq!(reported(&state), ENDED);
+    assert!(report(&state).has_unknown_outcomes());
 }
