@@ -232,18 +232,30 @@ impl Judge<'_> {
             && !state.queue.events().contains(&self.passage.event.run_id());
         let is_open = !standing.is_processed || is_repeated || outlives_run;
         // Another account may collect the payments of several senders, and send them later.
-        let is_collected = || {
+        let has_reached_site = || {
             let mut records = state.gate.records_of(file).filter(|(_, record)| record.run != run.id);
-            run.account != *sender && !records.any(|(key, _)| matches!(key.recipient, Recipient::Site(_)))
+            records.any(|(key, _)| matches!(key.recipient, Recipient::Site(_)))
         };
-        if is_open || is_collected() {
-            self.examine_account(position, file, sender, standing.since_ms);
-            if let Some(at_ms) = state.settings_of(sender).expires_ms().filter(|at_ms| *at_ms <= self.now_ms) {
-                self.add_objection(position, file, Objection::Expired { account: sender.clone(), at_ms });
-            }
+        if is_open || (run.account != *sender && !has_reached_site()) {
+            self.examine_sending_account(position, file, sender, standing.since_ms);
+        }
+        // The guard of a collecting account records that account as the sender.
+        let uploader = crate::reconciliation::uploader_of(state, file).filter(|uploader| *uploader != sender);
+        if let Some(uploader) = uploader.filter(|_| state.formats().has(crate::Feature::BalancedDays))
+            && (is_open || !has_reached_site())
+        {
+            let since_ms = state.transfer(file).map_or(standing.since_ms, |row| row.stored_ms);
+            self.examine_sending_account(position, file, uploader, since_ms);
         }
         if is_open && !run.route.steps.iter().skip(index as usize).any(|step| step.kind() == "guard") {
             self.examine_cut_offs(position, file, &standing.cut_offs_ms);
+        }
+    }
+
+    fn examine_sending_account(&mut self, position: u32, file: TransferId, name: &AccountName, since_ms: u64) {
+        self.examine_account(position, file, name, since_ms);
+        if let Some(at_ms) = self.passage.state.settings_of(name).expires_ms().filter(|at_ms| *at_ms <= self.now_ms) {
+            self.add_objection(position, file, Objection::Expired { account: name.clone(), at_ms });
         }
     }
 

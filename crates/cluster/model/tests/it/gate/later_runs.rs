@@ -240,3 +240,16 @@ fn an_unknown_outcome_that_the_owner_discards_stays_unknown_for_the_member() {
     assert_eq!(reported(&state), ENDED);
     assert!(report(&state).has_unknown_outcomes());
 }
+
+#[test]
+fn the_owners_run_holds_the_payment_of_a_disabled_member() {
+    let mut state = sharing(Vec::new());
+    apply(&mut state, [schedule("out", guarded_with(send())), route("b", "file.received", Vec::new())]);
+    let disable = PutAccount { enabled: Some(false), ..PutAccount::new(name("b"), CREATED_MS) };
+    apply(&mut state, [stored("b", "payments/x", 1, 1), Command::Partners(PutAccount(disable))]);
+    let id = run_with(&mut state, "out/x");
+    guard(&mut state, id);
+    assert!(!deliver(&mut state, id));
+    assert!(reason(&state, id).contains("disabled"), "{}", reason(&state, id));
+    assert!(release(&mut state, id, 0) && deliver(&mut state, id));
+}
