@@ -244,7 +244,8 @@ pub(super) fn describe(state: &State, account: &AccountName, hold: &Hold) -> Hol
 /// `None` unless the event is held. A file from another account has the name under which the event's account has received it.
 pub(super) fn files_of(state: &State, event: &EventRecord) -> Option<HeldFilesView> {
     state.runs.hold(event.id)?;
-    let transfers = holds::transfers_held_by(state, event);
+    let mut transfers = holds::transfers_held_by(state, event);
+    transfers.retain(|id| !state.transfer(*id).is_some_and(Transfer::is_run));
     let listed = |row: &Transfer| {
         let received = row.receivers().iter().find(|receiver| receiver.account == event.account);
         HeldFileView { transfer: row.id.0, path: received.map_or(&row.path, |receiver| &receiver.path).to_string() }

@@ -12,7 +12,7 @@ use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath};
 use crate::queue::{EventEnd, EventRecord};
 use crate::state::State;
-use crate::transfers::{self, MarkChange, Undelivered};
+use crate::transfers::{self, MarkChange, Transfer, Undelivered};
 
 /// `None` for a finished file whose row has left the log.
 pub(crate) fn uploader_of(state: &State, file: TransferId) -> Option<&AccountName> {
@@ -22,8 +22,13 @@ pub(crate) fn uploader_of(state: &State, file: TransferId) -> Option<&AccountNam
 
 /// Whether another account's file is open until the runs of `owner` have finished with it.
 pub(crate) fn is_left_to(state: &State, owner: &AccountName, file: TransferId) -> bool {
+    // The sharing may have ended since the upload.
+    let has_shared = |row: &Transfer| {
+        row.receivers().iter().any(|receiver| receiver.account == *owner)
+            && gate::awaited_sharing(state, &row.account, file, std::slice::from_ref(&row.path), None).is_none()
+    };
     uploader_of(state, file).is_some_and(|uploader| uploader != owner)
-        && crate::files::shares_folder(state, owner)
+        && (crate::files::shares_folder(state, owner) || state.transfer(file).is_some_and(has_shared))
         && state.transfer(file).is_none_or(|row| FileLedger::of(row.facts(), u64::MAX).awaits_mailbox())
 }
 
@@ -78,12 +83,13 @@ pub(super) fn note_collection(state: &mut State, event: &EventRecord, mut files:
         if !is_barred && paths.iter().any(|path| gate::awaits_owner(state, &event.account, path, file)) {
             continue;
         }
-        let is_checked = is_completed && event.route.has_guard() && !is_barred;
+        let is_excluded = state.has_excluded_every_delivery(event);
+        let is_checked = is_completed && event.route.has_guard() && !is_barred && !is_excluded;
         if is_checked || gate::has_gone_beyond_shares(state, file) {
             let first = shared_copy(event, event.route.steps.len() as u32, file, None);
             let handover = Handover { twin: repeated_twin(state, file), ..first };
             facts.push((vec![file], FactKind::Arrived(Box::new(handover))));
-        } else if is_completed && paths.is_empty() && state.transfer(file).is_some() {
+        } else if is_completed && !is_excluded && paths.is_empty() && state.transfer(file).is_some() {
             transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));
         } else {
             let kind = if is_completed { ClosureKind::Skipped } else { kind_of_abandonment(state, file, end) };

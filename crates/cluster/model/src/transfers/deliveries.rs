@@ -290,7 +290,8 @@ fn status_at(state: &State, row: &Transfer, receiver: &Receiver) -> DeliveryStat
         let shares = state.shares_owned_by(&receiver.account);
         shares.iter().any(|share| receiver.path.folders().any(|folder| folder == share.folder.as_str()))
     };
-    if !state.gate.is_unsent(row.id) || !is_in_share() {
+    let is_lost_unchecked = !state.gate.is_guarded(row.id) && row.mark() == Some(&super::Undelivered::Gone);
+    if !(state.gate.is_unsent(row.id) || is_lost_unchecked) || !is_in_share() {
         DeliveryStatus::Delivered
     } else if state.gate.is_refused(row.id) || row.mark() == Some(&super::Undelivered::Gone) {
         DeliveryStatus::GivenUp

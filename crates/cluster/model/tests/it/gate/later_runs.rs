@@ -253,3 +253,26 @@ fn the_owners_run_holds_the_payment_of_a_disabled_member() {
     assert!(reason(&state, id).contains("disabled"), "{}", reason(&state, id));
     assert!(release(&mut state, id, 0) && deliver(&mut state, id));
 }
+
+#[test]
+fn a_members_report_follows_an_unmet_condition_and_a_share_that_has_ended() {
+    let mut state = sharing(Vec::new());
+    let condition = Step::When { selector: Box::default(), settings: r#"{"values":["sum>5"]}"#.to_owned() };
+    let steps = vec![action(ActionKind::Guard), action(ActionKind::Read), condition, send()];
+    apply(&mut state, [schedule("out", steps), route("b", "file.received", Vec::new())]);
+    apply(&mut state, [stored("b", "payments/x", 1, 1)]);
+
+    let mut excluded = state.clone();
+    let id = run_with(&mut excluded, "out/x");
+    guard(&mut excluded, id);
+    let Command::Runs(ChangeRun(skip)) = change_of(&excluded, id, RunChange::SkipSteps) else { unreachable!() };
+    apply(&mut excluded, [Command::Runs(ChangeRun(ChangeRun { step: 4, ..skip }))]);
+    ended(&mut excluded, id, WorkEnd::Done);
+    assert_eq!(reported(&excluded), ENDED);
+
+    apply(&mut state, [crate::account_settings::group("readers", vec![StoredSetting::SharedFolders(Vec::new())])]);
+    let id = run_with(&mut state, "out/x");
+    guard(&mut state, id);
+    assert!(deliver(&mut state, id));
+    assert_eq!(reported(&state), DELIVERED);
+}
