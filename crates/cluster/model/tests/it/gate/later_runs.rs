@@ -3,7 +3,7 @@
 use flotilla_model::outcomes::FileOutcome::{Accepted, Failed, Held, Rejected};
 use flotilla_model::reconciliation::{Reconciler, Reconciliation, ReconciliationScope};
 
-use super::reconciliation::counts;
+use super::reconciliation::{counts, decide};
 use super::shares::{finishes, place, sharing};
 use super::*;
 use crate::folders::relocate;

@@ -40,7 +40,7 @@ fn gaps_now(state: &State) -> Vec<RecordGapKind> {
     between(state, state.clock_ms(), state.clock_ms() + 1).gaps.iter().map(|gap| gap.kind).collect()
 }
 
-fn decide(state: &mut State, id: EventId, action: EventAction) {
+pub(super) fn decide(state: &mut State, id: EventId, action: EventAction) {
     apply(state, [attributed("session", &operate(id, action))]);
     claimed(state, 1, 1);
 }
