@@ -266,7 +266,7 @@ fn a_members_report_follows_an_unmet_condition_and_a_share_that_has_ended() {
     let id = run_with(&mut excluded, "out/x");
     guard(&mut excluded, id);
     let Command::Runs(ChangeRun(skip)) = change_of(&excluded, id, RunChange::SkipSteps) else { unreachable!() };
-    apply(&mut excluded, [Command::Runs(ChangeRun(ChangeRun { step: 4, ..skip }))]);
+    apply(&mut excluded, [Command::Runs(ChangeRun(ChangeRun { step: 4, ..skip })), relocate("a", "out/x", "small/x")]);
     ended(&mut excluded, id, WorkEnd::Done);
     assert_eq!(reported(&excluded), ENDED);
 

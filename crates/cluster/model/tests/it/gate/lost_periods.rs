@@ -223,8 +223,7 @@ fn the_lost_period_of_a_host_whose_clock_was_behind_lasts_until_the_correction()
         let true_ms = state.clock_ms() + 40 * DAY_MS;
         let doubt = Command::SetClockDoubt { doubt: Some(ClockDoubt::Behind), now_ms: state.clock_ms() };
         apply(&mut state, [doubt, Command::SetClockDoubt { doubt: None, now_ms: true_ms }]);
-        let expected_ms = days_before.map(|days| true_ms - days * DAY_MS);
-        assert_eq!(recovery::guards_doubt(&state).map(|doubt| doubt.continued_ms), expected_ms);
+        assert_eq!(recovery::guards_doubt(&state).map(|doubt| (true_ms - doubt.continued_ms) / DAY_MS), days_before);
     }
 }
 

@@ -69,6 +69,6 @@ fn a_download_that_the_step_has_marked_is_held() {
     change(&mut state, run, RunChange::MarkAtSite { source, name: file.sha256, value: source });
     change(&mut state, run, fetched(1, 2));
     let id = claimed(&mut state, 1, 1)[0];
-    assert!(!deliver(&mut state, id) && reason(&state, id).contains("previous download"));
+    assert!(!deliver(&mut state, id) && reason(&state, id).contains("earlier download"));
     assert!(release(&mut state, id, 1) && deliver(&mut state, id));
 }
