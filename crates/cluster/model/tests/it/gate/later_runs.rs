@@ -255,24 +255,29 @@ fn the_owners_run_holds_the_payment_of_a_disabled_member() {
 }
 
 #[test]
-fn a_members_report_follows_an_unmet_condition_and_a_share_that_has_ended() {
+fn a_members_file_that_meets_no_condition_of_the_owner_is_not_delivered() {
     let mut state = sharing(Vec::new());
     let condition = Step::When { selector: Box::default(), settings: r#"{"values":["sum>5"]}"#.to_owned() };
     let steps = vec![action(ActionKind::Guard), action(ActionKind::Read), condition, send()];
     apply(&mut state, [schedule("out", steps), route("b", "file.received", Vec::new())]);
     apply(&mut state, [stored("b", "payments/x", 1, 1)]);
 
-    let mut excluded = state.clone();
-    let id = run_with(&mut excluded, "out/x");
-    guard(&mut excluded, id);
-    let Command::Runs(ChangeRun(skip)) = change_of(&excluded, id, RunChange::SkipSteps) else { unreachable!() };
-    apply(&mut excluded, [Command::Runs(ChangeRun(ChangeRun { step: 4, ..skip })), relocate("a", "out/x", "small/x")]);
-    ended(&mut excluded, id, WorkEnd::Done);
-    assert_eq!(reported(&excluded), ENDED);
+    let id = run_with(&mut state, "out/x");
+    guard(&mut state, id);
+    let Command::Runs(ChangeRun(skip)) = change_of(&state, id, RunChange::SkipSteps) else { unreachable!() };
+    apply(&mut state, [Command::Runs(ChangeRun(ChangeRun { step: 4, ..skip })), relocate("a", "out/x", "small/x")]);
+    ended(&mut state, id, WorkEnd::Done);
+    assert_eq!(reported(&state), ENDED);
+}
 
+#[test]
+fn a_members_report_follows_the_owners_run_after_the_sharing_has_ended() {
+    let mut state = sharing(Vec::new());
+    apply(&mut state, [schedule("out", guarded_with(send())), route("b", "file.received", Vec::new())]);
+    apply(&mut state, [stored("b", "payments/x", 1, 1)]);
     apply(&mut state, [crate::account_settings::group("readers", vec![StoredSetting::SharedFolders(Vec::new())])]);
     let id = run_with(&mut state, "out/x");
     guard(&mut state, id);
     assert!(deliver(&mut state, id));
-    assert_eq!(reported(&state), DELIVERED);
+    assert_eq!(reported(&state), DELIVERED, "{:?}", upload(&state));
 }
