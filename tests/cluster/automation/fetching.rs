@@ -145,12 +145,17 @@ async fn a_file_that_the_partner_archives_or_renames_is_not_delivered_again() ->
     scene.run("schedule set alice job --every 1m --paused --step 'fetch site=bank recursive stable_for=0s'").await?;
     shell(
         &sshd.root,
-        "mkdir a b; echo 1 > a/x; echo 2 > b/y; echo 3 > z; echo 4 > pay; touch -d yesterday a/x b/y z pay",
+        "mkdir a b; echo 6 > w; echo 1 > a/x; echo 2 > b/y; echo 3 > z; echo 4 > pay; touch -d yesterday a/x b/y w z pay",
     )
     .await?;
     run_job(&scene).await?;
 
-    for (partner, name) in [("mv a a.done", "a.done/x"), ("mkdir c; cp b/y c; rm -r b", "c/y"), ("mv z z.1", "z.1")] {
+    for (partner, name) in [
+        ("mv a a.done", "a.done/x"),
+        ("mkdir c; cp b/y c; rm -r b", "c/y"),
+        ("mv z z.1", "z.1"),
+        ("cp w c; echo 7 > w", "c/w"),
+    ] {
         shell(&sshd.root, partner).await?;
         let result = run_job(&scene).await?;
         assert!(result.contains(name) && result.contains("the delivery of this one is held"), "{result}");

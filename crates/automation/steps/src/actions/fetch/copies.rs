@@ -9,7 +9,7 @@ use flotilla_sites::Session;
 
 use super::super::StepFailure;
 use super::Fetching;
-use super::departures::left_by_ms;
+use super::departures::{Departure, left_by_ms};
 use super::known::{hash, version_of};
 use super::one_file::{After, Downloaded};
 
@@ -43,7 +43,7 @@ fn differ_by_date(one: &str, other: &str) -> bool {
 pub(super) enum CopySign {
     /// The file is stored, and named in the run's result.
     Possible,
-    /// Like `Possible`, but a cluster that asks holds the file. Its name is new or its origin unknown, so `exclude` may not help.
+    /// Like `Possible`, but a cluster that asks holds the file. The evidence is too weak to leave the file at the site.
     Likely,
     TimeOfMove,
     SameVersion,
@@ -114,14 +114,22 @@ impl Fetching<'_> {
             let origin = origin_in(folder);
             // A deletion puts no file into another day's folder, but the partner may carry an undeleted one over.
             let is_daily = || self.known.was_deleted(&origin) && differ_by_date(folder, parent);
-            if origin == *path || !twins.contains(&hash(&origin)) || !self.had_left(&origin) || is_daily() {
+            if origin == *path || !twins.contains(&hash(&origin)) || is_daily() {
                 return None;
             }
+            let departure = self.departures.get()?.of_path(hash(&origin))?;
             if has_version(&origin) {
                 return Some(CopySign::SameVersion);
             }
             let row = self.known.row(&origin).filter(|_| !is_known_here && !differ_by_date(folder, parent))?;
-            sign_of_time(download.file.modified_ms, left_by_ms(row, now_ms()), row.fate, asks)
+            match departure {
+                Departure::Vanished => {
+                    sign_of_time(download.file.modified_ms, left_by_ms(row, now_ms()), row.fate, asks)
+                }
+                // Folders that each get a daily report often take turns with an empty one.
+                Departure::Replaced if self.known.row(path).is_some() => Some(CopySign::Possible),
+                Departure::Replaced => Some(CopySign::Likely),
+            }
         };
         let sign = folders().filter_map(sign_in).max();
         match sign {
@@ -153,17 +161,13 @@ impl Fetching<'_> {
             state.transfers.upload_of(row.blob).is_some_and(|upload| is_namesake(&upload.path))
                 && sign_of_time(file.modified_ms, left_by_ms(*row, now_ms()), row.fate, true).is_some()
         };
-        (self.step.recursive && departures.rows_with(stored.sha256).iter().any(is_origin)).then_some(CopySign::Likely)
+        (self.step.recursive && departures.vanished_with(stored.sha256).iter().any(is_origin))
+            .then_some(CopySign::Likely)
     }
 
     /// Keeps later runs from storing this version from this path.
     pub(super) async fn mark_copy(&self, download: &Downloaded<'_>) -> Result<(), StepFailure> {
         self.set_mark(copy_mark(download), download.stored.sha256).await
-    }
-
-    /// Whether a fetched file was gone or replaced when the folder was listed.
-    fn had_left(&self, path: &str) -> bool {
-        self.departures.get().is_some_and(|departures| departures.has_path(hash(path)))
     }
 
     fn conversion(&self) -> Sha256 {

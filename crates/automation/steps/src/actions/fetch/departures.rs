@@ -7,35 +7,42 @@ use flotilla_model::{FetchedFile, RemoteFate, Sha256};
 /// Enough for a search by name. More files with equal contents are signals, such as reports without entries.
 const ROWS_PER_CONTENTS_MAX: usize = 100;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Departure {
+    Vanished,
+    /// The path has another version, so the file may simply have been overwritten.
+    Replaced,
+}
+
 #[derive(Default)]
 pub(super) struct Departures {
-    /// The hashes of the paths.
-    paths: BTreeSet<Sha256>,
+    /// By the hash of the path.
+    paths: BTreeMap<Sha256, Departure>,
     /// Each checksum with its version.
     versions: BTreeSet<(Sha256, Sha256)>,
     by_contents: BTreeMap<Sha256, Vec<FetchedFile>>,
 }
 
 impl Departures {
-    pub(super) fn add(&mut self, path: Sha256, row: FetchedFile) {
+    pub(super) fn add(&mut self, path: Sha256, row: FetchedFile, departure: Departure) {
         let Some(checksum) = row.checksum else { return };
-        self.paths.insert(path);
+        self.paths.insert(path, departure);
         self.versions.insert((checksum, row.version));
         let rows = self.by_contents.entry(checksum).or_default();
-        if rows.len() < ROWS_PER_CONTENTS_MAX {
+        if departure == Departure::Vanished && rows.len() < ROWS_PER_CONTENTS_MAX {
             rows.push(row);
         }
     }
 
-    pub(super) fn has_path(&self, path: Sha256) -> bool {
-        self.paths.contains(&path)
+    pub(super) fn of_path(&self, path: Sha256) -> Option<Departure> {
+        self.paths.get(&path).copied()
     }
 
     pub(super) fn has_version(&self, checksum: Sha256, version: Sha256) -> bool {
         self.versions.contains(&(checksum, version))
     }
 
-    pub(super) fn rows_with(&self, checksum: Sha256) -> &[FetchedFile] {
+    pub(super) fn vanished_with(&self, checksum: Sha256) -> &[FetchedFile] {
         self.by_contents.get(&checksum).map_or(&[], Vec::as_slice)
     }
 }

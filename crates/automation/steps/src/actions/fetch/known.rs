@@ -7,7 +7,7 @@ use flotilla_model::{FetchedFile, RemoteFate, RunChange, Sha256, State, Table};
 use flotilla_sites::{EntryMark, Listing, RemoteFile};
 use ring::digest::{SHA256, digest};
 
-use super::departures::Departures;
+use super::departures::{Departure, Departures};
 use super::other_steps::FetchPlace;
 
 /// The limit on rows that one command changes.
@@ -193,7 +193,8 @@ impl FetchedFiles {
                 None => row.fate == RemoteFate::Missing || (is_complete && is_listable),
             };
             if has_left {
-                news.departures.add(*name, *row);
+                let is_replaced = row.fate == RemoteFate::Present && there.contains_key(name);
+                news.departures.add(*name, *row, if is_replaced { Departure::Replaced } else { Departure::Vanished });
             }
         }
         for source in self.sources.both() {
