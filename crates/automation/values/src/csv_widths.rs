@@ -1,5 +1,5 @@
-//! Entries of one sum that have more columns than others. Without a header that is as wide as the entries, only this shows that a
-//! delimiter within a field has moved an amount to the right.
+//! Entries of one sum that have more columns than others. If the file has no header, or its entries omit empty columns, only this
+//! shows that a delimiter within a field has moved an amount to the right.
 
 use crate::csv::texts_of;
 use crate::csv_shifts::{has_cents, is_figure};
@@ -18,6 +18,8 @@ struct Suspect {
 #[derive(Clone, Default)]
 pub(crate) struct WidthSearch {
     columns_min: Option<usize>,
+    /// Among whole amounts, a further one is no sign of a shift.
+    has_decimals: bool,
     /// The widest row with any number behind its amount.
     possible: Option<Suspect>,
     /// The widest row in which only that number has cents.
@@ -40,6 +42,7 @@ impl WidthSearch {
         let mut shifts = 1..texts.len().saturating_sub(column);
         let to_cents = shifts.clone().find(|shift| has_cents(&texts[column + shift]));
         if texts.get(column).is_some_and(|amount| amount.contains(['.', ','])) {
+            self.has_decimals = true;
             keep_wider(&mut self.possible, row, to_cents);
         } else {
             keep_wider(&mut self.possible, row, shifts.find(|shift| is_figure(&texts[column + shift])));
@@ -53,7 +56,9 @@ impl WidthSearch {
         let texts = texts_of(row);
         let is_chosen_after = |shift: usize| {
             source.required_texts().all(|(start, test)| {
-                [start, start + shift].iter().any(|at| texts.get(*at).is_some_and(|text| test.is_equal(text)))
+                // No delimiter can move the first column.
+                let shifted = if start == 0 { 0 } else { start + shift };
+                [start, shifted].iter().any(|at| texts.get(*at).is_some_and(|text| test.is_equal(text)))
             })
         };
         let is_unmet = !is_chosen_after(0);
@@ -65,7 +70,9 @@ impl WidthSearch {
 
     pub(crate) fn finish(&self, remarks: &mut RowRemarks) -> Result<(), ReadError> {
         let is_wider = |row: &Suspect| self.columns_min.is_some_and(|least| row.columns >= least);
-        if let Some(Suspect { position, .. }) = self.likely.filter(|row| is_wider(row) && !remarks.is_lenient) {
+        if let Some(Suspect { position, .. }) =
+            self.likely.filter(|row| is_wider(row) && self.has_decimals && !remarks.is_lenient)
+        {
             return Err(ReadError::File { position, problem: ReadProblem::WiderEntry });
         }
         if let Some(row) = self.possible.filter(is_wider) {

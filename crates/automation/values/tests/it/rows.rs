@@ -128,5 +128,7 @@ fn an_entry_that_is_wider_than_others_fails_if_its_amount_looks_shifted() {
     }
     check(CSV, "", "a=sum(2)", "Ann,10.00,rent\nBob,5,fuel,urgent\n", "15.00");
     check(CSV, "", "a=sum(2)", "Ann,10,0.50\nBob,5,0.25\n", "15");
-    check(CSV, "", "a=sum(2)|all-rows", "Ann,10\nBob,5,0.25\n", "15");
+    check(CSV, "", "a=sum(b)", "a,b,c\nAnn,10\nBob,5,0.25\n", "15");
+    check(CSV, "", "a=sum(3[1=D])", "D,Ann,10.00\nD,Bob,5.00\nT,D,2,15.00\n", "15.00");
+    check(CSV, "", "a=sum(2)|all-rows", "Ann,10.00\nBob,5,0.25\n", "15.00");
 }
