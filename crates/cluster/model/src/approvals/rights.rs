@@ -5,7 +5,7 @@ use super::{EffectKind, StaffEffect, effects_of};
 use crate::administrators::administrator_named;
 use crate::{
     AdministratorRole, ApprovalStatus, ChangeSshAccess, Command, Feature, IntegrationName, Origin, Password, Provision,
-    PutAccount, PutAdministrator, RecordOperation, SetAdministratorEnabled, State,
+    PutAccount, PutAdministrator, RecordOperation, RemoveAdministratorCertificate, SetAdministratorEnabled, State,
 };
 
 /// A condition that the author of an effect must meet.
@@ -86,7 +86,9 @@ pub fn is_permitted_to_provider(state: &State, provider: &IntegrationName, comma
             state.partners.login_row(name).is_none_or(|row| is_own(&row.password))
         }
         Command::Administrators(
-            PutAdministrator { name, handles_files: None, .. } | SetAdministratorEnabled { name, .. },
+            PutAdministrator { name, handles_files: None, .. }
+            | SetAdministratorEnabled { name, .. }
+            | RemoveAdministratorCertificate { administrator: name, .. },
         ) => state.administrators.get(name).is_none_or(|row| is_own(&row.password)),
         _ => false,
     };

@@ -46,7 +46,8 @@ pub(crate) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
             state.integrations.provisioning().check_stays(name, &old.password, &password)?;
             let steps = || steps_to_shut_out(state, name, &settings);
             let login = crate::names::LoginName::Partner(name.clone());
-            crate::integrations::check_leaver_stays_out(state, &login, old.enabled, &old.password, &password, steps)?;
+            let is_enabled = enabled.unwrap_or(old.enabled);
+            crate::integrations::check_leaver_stays_out(state, &login, is_enabled, &old.password, &password, steps)?;
         }
         None => crate::grants::check_account_name(state, name)?,
     }

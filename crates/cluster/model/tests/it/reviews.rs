@@ -310,10 +310,11 @@ fn a_local_password_does_not_reopen_the_keys_of_a_person_who_no_longer_signs_on(
         let mut state = state.clone();
         let now_ms = CREATED_MS + days * DAY_MS;
         let put = || PutAccount::new(name("vouched"), now_ms);
-        let switch = Command::Partners(PutAccount(PutAccount { enabled: Some(enabled), ..put() }));
+        let switch = Command::Partners(PutAccount(PutAccount { enabled: Some(!enabled), ..put() }));
         apply(&mut state, vec![Command::Tick { now_ms }, switch]);
         let password = Some(Password::Hash("given".to_owned()));
-        let result = state.apply(&Command::Partners(PutAccount(PutAccount { password, ..put() })));
+        let result =
+            state.apply(&Command::Partners(PutAccount(PutAccount { password, enabled: Some(enabled), ..put() })));
         assert_eq!(result.is_err_and(|refusal| refusal.to_string().contains("no longer signs on")), is_refused);
     }
 }
