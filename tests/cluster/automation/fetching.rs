@@ -142,10 +142,12 @@ async fn the_settings_suggested_by_the_probe_work() -> Result<()> {
 async fn a_file_that_the_partner_archives_or_renames_is_not_delivered_again() -> Result<()> {
     let (scene, sshd) = tokio::try_join!(Scene::automated(1, &[]), Sshd::start(""))?;
     set_site(&scene, &sshd, Sshd::PASSWORD).await?;
-    scene.run("schedule set alice job --every 1m --paused --step 'fetch site=bank recursive stable_for=0s'").await?;
+    scene
+        .run("schedule set alice job --every 1m --paused --step 'fetch site=bank recursive exclude=tmp stable_for=0s'")
+        .await?;
     shell(
         &sshd.root,
-        "mkdir a b; echo 6 > w; echo 1 > a/x; echo 2 > b/y; echo 3 > z; echo 4 > pay; touch -d yesterday a/x b/y w z pay",
+        "mkdir a b tmp; echo 6 > w; echo 1 > a/x; echo 2 > b/y; echo 3 > z; echo 4 > pay; touch -d yesterday a/x b/y w z pay",
     )
     .await?;
     run_job(&scene).await?;

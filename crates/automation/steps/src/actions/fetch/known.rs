@@ -190,7 +190,8 @@ impl FetchedFiles {
                         && row.checksum != Some(row.version)
                         && row.version != listed_version(file)
                 }
-                None => row.fate == RemoteFate::Missing || (is_complete && is_listable),
+                // A file in a skipped folder counts too, because it may have been moved before.
+                None => row.fate == RemoteFate::Missing || is_listable,
             };
             if has_left {
                 let is_replaced = row.fate == RemoteFate::Present && there.contains_key(name);

@@ -7,7 +7,7 @@
 //! A server that encrypts each download fails the proof, so only `Delivery.whenInDoubt=ask` requires it of every folder.
 
 use flotilla_clock::now_ms;
-use flotilla_model::{Feature, FetchedFile, RemoteFate, RunChange, Sha256};
+use flotilla_model::{Command, Feature, FetchedFile, RemoteFate, RunChange, Sha256};
 use flotilla_sites::{Presence, RemoteFile, Session, SiteError};
 
 use super::super::StepFailure;
@@ -146,13 +146,13 @@ impl Fetching<'_> {
             && (row.version == listed_version(file) || self.known.mark(variant_mark(file, row.version)).is_some())
     }
 
-    /// Makes the gate hold new contents that may be incomplete, or another form of a stored file. They may also be the only copy.
-    pub(super) async fn hold_if_uncertain(
+    /// Whether the gate must hold new contents that may be incomplete, or another form of a stored file. They may also be the only copy.
+    pub(super) async fn note_if_uncertain(
         &self,
         session: &Session,
         download: &Downloaded<'_>,
         tally: &Tally,
-    ) -> Result<(), StepFailure> {
+    ) -> Result<bool, StepFailure> {
         let is_second_read = tally.is_second_read;
         let file = download.file;
         let name = download.stored.sha256;
@@ -173,7 +173,7 @@ impl Fetching<'_> {
             && (is_second_read || is_unproven());
         let may_be_cut = download.is_end_assumed && download.stored.length != file.length;
         if !(may_be_copy || may_be_cut) || !self.run.state().formats().has(Feature::OutsideServers) {
-            return Ok(());
+            return Ok(false);
         }
 
         if may_be_copy {
@@ -182,13 +182,13 @@ impl Fetching<'_> {
                 self.note_habit(FolderHabit::VariesContents, &file.path).await?;
             }
         }
-        self.hold_download(download).await
+        Ok(true)
     }
 
-    /// Makes the gate hold the next file that is stored with these contents.
-    pub(super) async fn hold_download(&self, download: &Downloaded<'_>) -> Result<(), StepFailure> {
+    /// Makes the gate hold the next file that is stored with these contents, so the command must come directly before that file.
+    pub(super) fn holding(&self, download: &Downloaded<'_>) -> Command {
         let name = download.stored.sha256;
-        self.run.change(RunChange::MarkAtSite { source: FetchedFile::UNCERTAIN_DOWNLOADS, name, value: SET }).await
+        self.run.command(RunChange::MarkAtSite { source: FetchedFile::UNCERTAIN_DOWNLOADS, name, value: SET })
     }
 
     /// Whether a download with the stored contents has consumed a further message, and the gate can hold it.

@@ -110,19 +110,22 @@ impl Fetching<'_> {
             }
             match novelty {
                 Novelty::New { version, sign_of_copy, .. } => {
-                    if self.holds_copy(sign_of_copy) {
-                        self.hold_download(download).await?;
-                    }
                     self.mark_conversion(session, &download.file.path).await?;
-                    self.hold_if_uncertain(session, download, tally).await?;
-                    commands.push(self.storing(download, version));
+                    let is_held =
+                        self.note_if_uncertain(session, download, tally).await? || self.holds_copy(sign_of_copy);
+                    commands.push(
+                        is_held
+                            .then(|| self.holding(download))
+                            .into_iter()
+                            .chain([self.storing(download, version)])
+                            .collect(),
+                    );
                     new_files.push(download);
                 }
                 Novelty::Stored { row, .. } if self.keeps_repeated_message(download, downloads, tally) => {
-                    self.hold_download(download).await?;
                     // The cluster would ignore a second file with the row's version.
                     let version = hash(&format!("after {}", row.blob));
-                    commands.push(self.storing(download, version));
+                    commands.push(vec![self.holding(download), self.storing(download, version)]);
                     novelty = Novelty::RepeatedMessage;
                 }
                 _ => {}
@@ -246,21 +249,25 @@ impl Fetching<'_> {
         stored.wrap(self.run.command(RunChange::Fetched { source, name, version, modified_ms, file: encoded }))
     }
 
-    /// Uses as few log entries as possible. Storing a file clears the list of downloads, so each entry ends with `downloading`.
+    /// Proposes the commands of each file, and returns an answer for each. Uses as few log entries as possible. Storing a file clears the
+    /// list of downloads, so each entry ends with `downloading`.
     async fn propose_in_order(
         &self,
-        commands: Vec<Command>,
+        commands: Vec<Vec<Command>>,
         downloading: RunChange,
     ) -> Result<Vec<Result<(), Rejection>>, StepFailure> {
+        let counts: Vec<_> = commands.iter().map(Vec::len).collect();
         let mut answers = Vec::new();
-        for mut entry in entries_of(commands) {
-            let files = entry.len();
+        for mut entry in entries_of(commands.into_iter().flatten().collect()) {
+            let length = entry.len();
             entry.push(self.run.command(downloading.clone()));
             let mut answered = self.run.propose_together(&entry).await?;
-            answered.truncate(files);
+            answered.truncate(length);
             answers.extend(answered);
         }
-        Ok(answers)
+
+        let mut answers = answers.into_iter();
+        Ok(counts.into_iter().filter_map(|count| answers.nth(count - 1)).collect())
     }
 
     /// Adds a download that the log has accepted to the tally. Returns `None` if the file was not stored.
