@@ -142,12 +142,14 @@ async fn the_settings_suggested_by_the_probe_work() -> Result<()> {
 async fn a_file_that_the_partner_archives_or_renames_is_not_delivered_again() -> Result<()> {
     let (scene, sshd) = tokio::try_join!(Scene::automated(1, &[]), Sshd::start(""))?;
     set_site(&scene, &sshd, Sshd::PASSWORD).await?;
+    scene.partner("bob", &[]).await?;
+    scene.run("route set alice --step 'copy account=bob name={transfer}'").await?;
     scene
         .run("schedule set alice job --every 1m --paused --step 'fetch site=bank recursive exclude=tmp stable_for=0s'")
         .await?;
     shell(
         &sshd.root,
-        "mkdir a b tmp; echo 6 > w; echo 1 > a/x; echo 2 > b/y; echo 3 > z; echo 4 > pay; touch -d yesterday a/x b/y w z pay",
+        "mkdir a b tmp; echo 6 > w; echo 1 > a/x; cp -p a/x a/x2; echo 2 > b/y; echo 3 > z; echo 4 > pay; touch -d yesterday a/* b/y w z pay",
     )
     .await?;
     run_job(&scene).await?;
@@ -162,6 +164,11 @@ async fn a_file_that_the_partner_archives_or_renames_is_not_delivered_again() ->
         let result = run_job(&scene).await?;
         assert!(result.contains(name) && result.contains("the delivery of this one is held"), "{result}");
     }
+
+    let transfers = scene.transfers(0, "alice").await?;
+    let mut held: Vec<_> = transfers.iter().filter(|row| row.state == "Held").map(|row| row.path.as_str()).collect();
+    held.sort_unstable();
+    assert_eq!(held, ["a.done/x", "a.done/x2", "c/w", "c/y", "z.1"]);
 
     shell(&sshd.root, "mkdir old; mv pay old; echo 5 > pay").await?;
     run_job(&scene).await?;
