@@ -28,6 +28,8 @@ pub(crate) struct CsvRows<'a> {
     /// Only names tell the header from a title.
     pub(crate) has_named_columns: bool,
     header_columns: Option<usize>,
+    /// The header's last columns that have no name.
+    unnamed_columns: usize,
     pub(crate) shifts: ShiftSearch,
 }
 
@@ -87,6 +89,7 @@ impl<'a> CsvRows<'a> {
             titles: Vec::new(),
             has_named_columns: false,
             header_columns: None,
+            unnamed_columns: 0,
             shifts: ShiftSearch::default(),
         })
     }
@@ -173,6 +176,7 @@ impl<'a> CsvRows<'a> {
             }
         }
         self.header_columns = (has_header || !names.is_empty()).then_some(header.ends.len());
+        self.unnamed_columns = texts_of(&header).iter().rev().take_while(|name| name.is_empty()).count();
         for field in &mut fields {
             let RowField::Header(name) = &**field else { continue };
             let is_named = |index: &usize| {
@@ -249,6 +253,9 @@ impl Rows for CsvRows<'_> {
             }
             if let Some(columns) = self.header_columns {
                 self.shifts.add(row, columns)?;
+                if self.unnamed_columns > 0 {
+                    self.shifts.add_below_unnamed(row, columns - self.unnamed_columns);
+                }
             }
             if self.has_other_delimiter(row) {
                 return Err(ReadError::File { position: row.position, problem: ReadProblem::OtherDelimiter });

@@ -21,6 +21,8 @@ pub(crate) struct ShiftSearch {
     widest_suspect: Option<(usize, ReadPosition)>,
     /// A row lacks the form of `1,234.50`: a whole number as its amount, and then one with cents.
     has_plain_row: bool,
+    /// The first row of that form that fills a column behind the header's last name.
+    below_unnamed: Option<ReadPosition>,
 }
 
 pub(crate) fn is_figure(text: &str) -> bool {
@@ -74,12 +76,27 @@ impl ShiftSearch {
         }
     }
 
+    /// A header that ends with a delimiter has room for a shifted row.
+    pub(crate) fn add_below_unnamed(&mut self, row: &Row, named_columns: usize) {
+        let texts = texts_of(row);
+        let is_split = |(column, _): &(usize, bool)| {
+            texts.get(*column).is_some_and(|amount| !amount.contains(['.', ',']))
+                && texts.iter().skip(column + 1).any(|text| has_cents(text))
+        };
+        if texts.iter().skip(named_columns).any(|text| !text.is_empty()) && self.summed.iter().any(is_split) {
+            self.below_unnamed.get_or_insert(row.position);
+        }
+    }
+
     fn if_uneven(&self, row: Option<(usize, ReadPosition)>) -> Option<ReadPosition> {
         row.filter(|(columns, _)| Some(*columns) > self.columns_min).map(|(_, position)| position)
     }
 
     /// If all rows are shifted alike, only their numbers can show it.
     pub(crate) fn finish(&self, remarks: &mut RowRemarks) -> Result<(), ReadError> {
+        if let Some(position) = self.below_unnamed {
+            remarks.add(RowRemark::PossiblyShifted, position);
+        }
         let suspect = self.widest_suspect.map(|(_, position)| position);
         let Some(position) = suspect.or(self.if_uneven(self.widest)) else { return Ok(()) };
         if !self.is_lenient && !self.has_plain_row {

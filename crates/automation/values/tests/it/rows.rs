@@ -103,6 +103,8 @@ fn a_lenient_reading_fails_uneven_rows_only_if_a_shift_can_change_the_sum() {
         ("a,b,c\nx,1,rent,\ny,4,fuel\n", true, true),
         ("a,b,c\nx,1,rent,\ny,4,fuel,\n", true, false),
         ("a,b,c\nx,1,234.50,\n", true, true),
+        ("a,b,c,\nx,1,234.50,rent\n", true, true),
+        ("a,b,c,\nx,1,234.50,\n", true, false),
         ("a,b,c\nx,1,234.50,\ny,4,\n", false, false),
     ] {
         let mut remarks = flotilla_values::RowRemarks::lenient();
