@@ -122,7 +122,7 @@ async fn an_administrator_who_leaves_while_locked_out_loses_their_certificates()
     let user = company.user("ann").await;
     let operators = json!({"displayName": "Operators", "externalId": "7f-ops", "members": [member(&user)]});
     company.create("Groups", operators).await;
-    company.log.apply(Command::from(AddAdministratorCertificate {
+    company.log.apply(Command::Administrators(AddAdministratorCertificate(AddAdministratorCertificate {
         administrator: ann(),
         fingerprint: flotilla_model::Sha256([1; 32]),
         subject: "CN=ann".to_owned(),
@@ -131,7 +131,7 @@ async fn an_administrator_who_leaves_while_locked_out_loses_their_certificates()
         not_after_ms: u64::MAX,
         created_by: "ann".to_owned(),
         now_ms: 1,
-    }));
+    })));
     company.log.apply(Command::from(SetAdministratorEnabled { name: ann(), is_enabled: false, now_ms: 1 }));
 
     for (is_active, certificates) in [(true, 1), (false, 0)] {
