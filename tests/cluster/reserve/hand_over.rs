@@ -105,6 +105,10 @@ async fn a_closed_site_stays_closed_until_the_reserve_confirms_a_cancellation() 
     scene.cluster.start_node(1)?;
     scene.cluster.wait_ready(0).await?;
     start_is_refused(&mut scene).await?;
+    let promoted = scene.cluster.nodes[RESERVE].dir.display().to_string();
+    let recovered = scene.cluster.dir.join("recovered").display().to_string();
+    let refused = flotilla(&["recover", &promoted, "--dir", &recovered, "--yes"])?;
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("still works at"), "{refused:?}");
     scene.cluster.nodes[0].kill()?;
     scene.cluster.nodes[1].kill()?;
     start_is_refused(&mut scene).await

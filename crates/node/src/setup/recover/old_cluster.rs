@@ -11,7 +11,14 @@ impl Recovery {
         if self.options.new_node.is_stopped {
             return Ok(());
         }
-        match OriginalCluster::of(state).find_working(&self.survivor.dir, &self.secrets, &[]).await {
+        let dir = &self.survivor.dir;
+        // The survivor may itself be the result of a recovery, and not have started yet.
+        if let Some(earlier) = OriginalCluster::unasked_in(dir)?
+            && let Some(WorkingOriginal::Recognised { address }) = earlier.find_working(dir, &self.secrets, &[]).await
+        {
+            return Err(RecoverError::StillWorking { address });
+        }
+        match OriginalCluster::of(state).find_working(dir, &self.secrets, &[]).await {
             None => Ok(()),
             Some(WorkingOriginal::Recognised { address }) => Err(RecoverError::StillWorking { address }),
             Some(WorkingOriginal::Unrecognised { address }) => Err(RecoverError::UnknownNode { address }),

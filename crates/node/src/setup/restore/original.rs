@@ -148,16 +148,18 @@ impl OriginalCluster {
         dir.write_versioned(&note_file(dir), FORMAT_VERSION, self)
     }
 
+    /// The original that the folder's node has yet to ask at its first start.
+    pub(in crate::setup) fn unasked_in(dir: &DataDir) -> Result<Option<Self>, DataDirError> {
+        Ok(dir.read_versioned::<Self>(&note_file(dir), FORMAT_VERSION)?.filter(|note| !note.is_for_isolated_copy))
+    }
+
     pub(in crate::setup) fn remove_note(dir: &DataDir) -> Result<(), DataDirError> {
         dir.remove(&note_file(dir))
     }
 
     /// Refuses the first start of a restored node while the original works. It may have worked until now, so the lost period ends here.
     pub(crate) async fn check_stopped(dir: &DataDir, pki: &Store) -> anyhow::Result<()> {
-        let Some(original) = dir.read_versioned::<Self>(&note_file(dir), FORMAT_VERSION)? else { return Ok(()) };
-        if original.is_for_isolated_copy {
-            return Ok(());
-        }
+        let Some(original) = Self::unasked_in(dir)? else { return Ok(()) };
         let secrets = pki.load_secrets()?;
         if original.is_for_planned_switch {
             original.check_still_closed(dir, &secrets).await?;
