@@ -140,8 +140,18 @@ pub(crate) fn check_name_in_share(
     let is_repetition = ((is_sender && file.fetched_ms.is_some()) || is_second_copy())
         && [from, to].iter().all(|path| state.share_around(account, path).is_some())
         && state.formats().has(crate::Feature::BalancedDays);
-    let is_repetition = is_repetition || super::later_runs::doubles_shared_copy(state, way, account, from, to, file);
+    let is_repetition = is_repetition
+        || super::later_runs::doubles_shared_copy(state, way, account, from, to, file)
+        || (way == WayIn::Copy && is_unnamed_payment(state, account, from));
     if is_repetition { Err(SharedAgain { path: from.clone() }.into()) } else { Ok(()) }
+}
+
+/// Whether the path is a temporary name in a share, which would become readable as soon as a copy has passed a guard.
+fn is_unnamed_payment(state: &State, account: &AccountName, path: &FilePath) -> bool {
+    let has_guard = |account: &AccountName| guarded_routes(state, account).next().is_some();
+    state.formats().has(crate::Feature::BalancedDays)
+        && crate::parameters::temporary_names(state).contain(path.file_name())
+        && state.share_around(account, path).is_some_and(|share| has_guard(account) || has_guard(&share.owner))
 }
 
 /// Like [`check_name_in_share`], for a folder with more files than one command can examine.

@@ -120,3 +120,12 @@ fn a_sender_does_not_move_a_payment_between_shares_beside_the_copy_of_a_step() {
     assert!(finishes(&mut state, id, &[place(&["out/x"], false)]));
     assert_eq!(refusals(&state, "two/x", "out/y"), [true, true]);
 }
+
+#[test]
+fn a_temporary_file_in_a_guarded_share_gets_its_name_only_by_a_rename() {
+    for is_guarded in [false, true] {
+        let mut state = if is_guarded { guarded_share() } else { sharing(Vec::new()) };
+        apply(&mut state, [stored("a", "out/x.part", 1, 1)]);
+        assert_eq!(refusals(&state, "out/x.part", "out/x"), [is_guarded, false]);
+    }
+}
