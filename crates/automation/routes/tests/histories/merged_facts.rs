@@ -102,3 +102,10 @@ fn a_change_that_waits_for_a_row_of_the_history_is_restored_with_it() {
     let at_old_site = [PartnerAction::Upload(upload), PartnerAction::Append { file: 4, to: 3 }].map(Action::Partner);
     check(Flow::SharedUploads, &[&[twin(1)], &limits[..]].concat(), &at_old_site, &[]);
 }
+
+#[test]
+fn the_end_of_a_first_run_at_the_new_site_leaves_the_second_run_open() {
+    let upload = Upload { file: 1, sender: Sender::North, path: "check/a_7_x", contents: 1, way: Way::Renamed };
+    let moved = Action::Partner(PartnerAction::Move { file: 1, to: "in/a_7_x" });
+    check(Flow::SharedUploads, &[Action::Partner(PartnerAction::Upload(upload))], &[Work, moved], &[Work]);
+}

@@ -432,6 +432,12 @@ impl<'a> FileLedger<'a> {
         // A run that has selected the file no longer needs its name.
         let is_collected =
             !self.collecting_runs.is_empty() && (closure.kind.is_completion() || closure.kind == ClosureKind::Deleted);
+        // Late files can add the end of the file's first run after the start of its second.
+        let is_of_former_run = self.plans.iter().any(|plan| {
+            Some(plan.run) == closure.affected.run()
+                && Some(plan.run) != self.own_run
+                && plan.occasion == Occasion::Arrival
+        });
         for destination in &closure.awaited {
             if self.lacks(destination) {
                 self.claim(destination, None, fact.at_ms);
@@ -439,7 +445,9 @@ impl<'a> FileLedger<'a> {
         }
         for index in 0..self.obligations.len() {
             let one = &self.obligations[index];
-            if !one.is_among(&closure.affected) || (is_collected && *one.destination == Addressee::Mailbox) {
+            let is_spared =
+                (is_collected && *one.destination == Addressee::Mailbox) || (is_of_former_run && one.is_recheck);
+            if !one.is_among(&closure.affected) || is_spared {
                 continue;
             }
             // Late files can complete a run whose outcome is unknown, because it has not selected the file at the old site.
