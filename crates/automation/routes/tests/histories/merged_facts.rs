@@ -109,3 +109,9 @@ fn the_end_of_a_first_run_at_the_new_site_leaves_the_second_run_open() {
     let moved = Action::Partner(PartnerAction::Move { file: 1, to: "in/a_7_x" });
     check(Flow::SharedUploads, &[Action::Partner(PartnerAction::Upload(upload))], &[Work, moved], &[Work]);
 }
+
+#[test]
+fn an_upload_that_the_old_site_has_released_to_its_readers_has_not_failed() {
+    let release = Action::Operator(OperatorAction::All(Verb::Release));
+    check(Flow::SharedUploads, &[HoursPass(8)], &[twin(2), Work, release], &[twin(3)]);
+}

@@ -175,7 +175,8 @@ impl OldSiteState {
             crate::DeliveryStatus::GivenUp => false,
             _ => one.event.is_some_and(is_sent),
         });
-        !listed.is_empty() && has_arrived && self.has_no_delivery_left(event)
+        let has_destination = !listed.is_empty() || crate::gate::has_entered_share(&self.state, row.id);
+        has_destination && has_arrived && self.has_no_delivery_left(event)
     }
 
     /// Whether each destination that the file's run still owes has an event of its own, and the row shows one of them as open.
