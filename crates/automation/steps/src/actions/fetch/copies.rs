@@ -126,8 +126,7 @@ impl Fetching<'_> {
                 Departure::Vanished => {
                     sign_of_time(download.file.modified_ms, left_by_ms(row, now_ms()), row.fate, asks)
                 }
-                // Folders that each get a daily report often take turns with an empty one.
-                Departure::Replaced if self.known.row(path).is_some() => Some(CopySign::Possible),
+                // Folders that each get a daily report may also take turns with an empty one.
                 Departure::Replaced => Some(CopySign::Likely),
             }
         };

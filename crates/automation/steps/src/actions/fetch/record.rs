@@ -27,7 +27,8 @@ const MOVED: &str = "the same file was fetched from another folder: if this fold
 const TOUCHED: &str = "an equal file was fetched from another folder: add this folder to `exclude`; \
                        unless it is a recycle bin or an archive, fetch it in a step without `recursive`";
 const POSSIBLY_MOVED: &str = "may be a duplicate: an equal file has left another path. Add recycle bins to `exclude`";
-const LIKELY_MOVED: &str = "an equal file has left another path, so the delivery of this one is held";
+const LIKELY_MOVED: &str =
+    "an equal file has left another path, so the delivery of this one is held. Add archives to `exclude`";
 const FORMER: &str = "the account has fetched the same file from a former site or address, a former folder or a paused schedule, \
                       so it stays at the site; if you need it again, upload it to the account";
 const LINKED: &str = "the same file was fetched under another path: add the link's name to `exclude`; \
