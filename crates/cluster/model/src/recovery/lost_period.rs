@@ -133,12 +133,20 @@ pub(crate) fn redate_guards_doubt(state: &mut State, by: Correction) {
 }
 
 /// A host whose clock is behind the state records an empty lost period. The correction that follows reveals its length.
+///
+/// Any other early correction may as well end an outage, so it only widens the period in which records may be missing.
 pub(crate) fn measure_lost_period(state: &mut State, by: Correction) {
+    let Some(period) = lost_period(state).filter(|_| by.is_forward()) else { return };
     // A promotion is always dated after its state.
-    let is_empty = |period: &LostPeriod| period.continued_ms <= period.left_ms.saturating_add(1);
-    let Some(period) = lost_period(state).filter(is_empty) else { return };
-    if by.is_forward() && by.true_dates().start().abs_diff(period.continued_ms) <= CLOCK_TOLERANCE_MS {
+    let is_empty = period.continued_ms <= period.left_ms.saturating_add(1);
+    let since_ms = by.true_dates().start().abs_diff(period.continued_ms);
+    let is_latest = crate::parameters::former_clusters(state).last().is_some_and(|former| former.holds_steps);
+    if is_empty && since_ms <= CLOCK_TOLERANCE_MS {
         extend_lost_period(state, by.to_ms);
+    } else if is_latest && since_ms <= EARLY_CORRECTION_MS && state.formats().has(crate::formats::Feature::SafeRecovery)
+    {
+        let until_ms = period.continued_ms.saturating_add(by.to_ms - by.from_ms).min(by.to_ms);
+        super::restore_point::extend_latest_gap(state, until_ms);
     }
 }
 

@@ -38,7 +38,8 @@ fn late_gap_ends(state: &State) -> BTreeMap<usize, u64> {
 pub(super) fn extend_latest_gap(state: &mut State, until_ms: u64) {
     let Some(latest) = restore_points(state).len().checked_sub(1) else { return };
     let mut ends = late_gap_ends(state);
-    ends.insert(latest, until_ms);
+    let end_ms = ends.entry(latest).or_default();
+    *end_ms = until_ms.max(*end_ms);
     write_note(state, parameter_names::LATE_GAP_ENDS, &ends);
 }
 

@@ -224,6 +224,8 @@ fn the_lost_period_of_a_host_whose_clock_was_behind_lasts_until_the_correction()
         let doubt = Command::SetClockDoubt { doubt: Some(ClockDoubt::Behind), now_ms: state.clock_ms() };
         apply(&mut state, [doubt, Command::SetClockDoubt { doubt: None, now_ms: true_ms }]);
         assert_eq!(recovery::guards_doubt(&state).map(|doubt| (true_ms - doubt.continued_ms) / DAY_MS), days_before);
+        let (_, until_ms) = recovery::restore_gaps_ms(&state)[0];
+        assert_eq!((true_ms - until_ms) / DAY_MS, days_before.unwrap_or(48));
     }
 }
 
