@@ -261,17 +261,24 @@ pub fn detached_from_source(former: &State, state: &State, owner: &LoginName) ->
 
     let was_closed = person.is_gone || crate::reviews::needs_sign_on(former, owner, former.header.clock_ms);
     let is_partner = matches!(owner, LoginName::Partner(_));
-    let reopened = if was_closed && is_partner { ways_in_by_name(state, name) } else { Vec::new() };
+    let reopened = if was_closed && is_partner { other_ways_in(state, name) } else { Vec::new() };
     if reopened.is_empty() {
         return Some(warning);
     }
     Some(format!("{warning}; these work again while {name} is enabled, so check them: {}", reopened.join(", ")))
 }
 
-/// The ways into an account that are not stored with it.
-fn ways_in_by_name(state: &State, name: &AccountName) -> Vec<String> {
+/// The ways into an account besides its password and keys.
+fn other_ways_in(state: &State, name: &AccountName) -> Vec<String> {
     let partners = state.integrations.as2_partners_of(name.as_str());
     let mut ways: Vec<_> = partners.iter().map(|partner| format!("the AS2 partner {partner}")).collect();
+    for login in state.logins_of(name) {
+        if login.is_first() {
+            ways.extend(login.mail().map(|address| format!("password resets for the contact {address}")));
+        } else if login.row.enabled {
+            ways.push(format!("the login {}", login.name()));
+        }
+    }
     // The cluster knows only the CAs, not the certificates that they have issued.
     if state.parameters.effective("Sftp.certificateAuthorities", None).is_some_and(|row| !row.value.is_empty()) {
         ways.push(format!("any SSH certificate for {name} from a CA in Sftp.certificateAuthorities"));

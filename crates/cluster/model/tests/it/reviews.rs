@@ -306,12 +306,19 @@ fn a_local_password_does_not_reopen_the_keys_of_a_person_who_no_longer_signs_on(
     let key = SshAccessChange::PutKey(crate::ssh::key("one", ""));
     apply(&mut state, vec![change("vouched", key), text(parameter_names::SIGN_ON_DAYS, "30")]);
 
+    let contact = vec![StoredSetting::Contact("ann@example.org".to_owned())];
+    let put = PutAccount { settings: contact, ..PutAccount::new(name("vouched"), CREATED_MS) };
+    apply(&mut state, vec![Command::Partners(PutAccount(put))]);
+
     for (days, enabled, is_refused) in [(29, true, false), (31, true, true), (31, false, false)] {
         let mut state = state.clone();
         let now_ms = CREATED_MS + days * DAY_MS;
         let put = || PutAccount::new(name("vouched"), now_ms);
         let switch = Command::Partners(PutAccount(PutAccount { enabled: Some(!enabled), ..put() }));
         apply(&mut state, vec![Command::Tick { now_ms }, switch]);
+        let warning = grants::detached_from_source(&state, &state, &partner("vouched")).unwrap();
+        assert_eq!(warning.contains("resets for the contact ann@example.org"), days > 30, "{warning}");
+
         let password = Some(Password::Hash("given".to_owned()));
         let result =
             state.apply(&Command::Partners(PutAccount(PutAccount { password, enabled: Some(enabled), ..put() })));
