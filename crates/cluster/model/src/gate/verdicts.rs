@@ -150,10 +150,24 @@ pub(crate) fn withdraw_file(state: &mut State, account: &AccountName, path: &Fil
     let is_kept = |name: &FilePath| name != path && runs::is_in_folder(state, account, name, file.blob);
     let is_spare =
         state.queue.events_of_contents(file.blob).filter_map(EventRecord::file).any(|own| is_kept(&own.path));
-    if !is_spare && !crate::parameters::temporary_names(state).contain(path.file_name()) {
+    if is_taken_by_download(state, account, path, file) {
+        crate::reconciliation::note_download_by_owner(state, file.transfer);
+        crate::outcomes::note_download_by_owner(state, account, file.transfer);
+    } else if !is_spare && !crate::parameters::temporary_names(state).contain(path.file_name()) {
         note_lost_name(state, account, path, file);
         withdraw(state, account, path, file);
     }
+}
+
+/// Whether the owner of a shared folder deletes a member's checked file after its download, before a run of the owner has taken it.
+fn is_taken_by_download(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
+    file.fetched_ms.is_some()
+        && super::has_entered_share(state, file.transfer)
+        && crate::reconciliation::is_left_to(state, account, file.transfer)
+        && state.owner_of(account, path.as_str()) == *account
+        && !state.gate.has_bar(file.transfer)
+        && state.queue.events_of_contents(file.blob).next().is_none()
+        && runs::contents_selected_by_others(state, account).all(|blob| blob != file.blob)
 }
 
 /// Marks a guarded file that loses the name under which a schedule was going to find it. A selection under another name ends the mark.

@@ -186,6 +186,11 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
     }
 }
 
+/// Records that the `owner` of a shared folder has taken a member's file without a run.
+pub(crate) fn note_download_by_owner(state: &mut State, owner: &AccountName, file: TransferId) {
+    change(state, owner, file, |_, row| row.work.is_delivered = true);
+}
+
 /// Records that the event is held, has failed permanently, or has an unknown outcome.
 pub(crate) fn note_trouble(state: &mut State, event: &EventRecord, outcome: FileOutcome) {
     let mut watched = watched_files(state, event);

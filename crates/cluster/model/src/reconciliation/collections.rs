@@ -43,6 +43,13 @@ pub(crate) fn note_new_name(state: &mut State, account: &AccountName, path: &Fil
     }
 }
 
+/// Ends the wait for the owner's run, because the owner has taken the file without one.
+pub(crate) fn note_download_by_owner(state: &mut State, file: TransferId) {
+    if is_recording(state) {
+        record(state, vec![(vec![file], FactKind::Readable)]);
+    }
+}
+
 /// Call this before a lost file is marked. If its delivery to the shared folder is on record, the loss needs a delivery of its own.
 pub(crate) fn note_uncollected(state: &mut State, owner: &AccountName, file: TransferId) {
     let is_closed =

@@ -175,6 +175,11 @@ fn a_checked_upload_is_open_until_the_owner_has_sent_it() {
     ended(&mut state, id, WorkEnd::Done);
     assert_eq!((answered(&mut state), reported(&state)), (Vec::new(), OPEN));
 
+    let mut taken = state.clone();
+    let rows = vec![crate::activity::downloaded("a", "out/x", 1, CREATED_MS)];
+    apply(&mut taken, [RecordActivity { rows, now_ms: CREATED_MS }.into(), remove("a", "out/x")]);
+    assert_eq!((answered(&mut taken), reported(&taken), is_skipped(&taken)), (vec![Accepted], DELIVERED, false));
+
     for loss in [stored("b", "payments/x", 2, 1), remove("b", "payments/x"), remove("a", "out/x")] {
         let mut state = state.clone();
         apply(&mut state, [loss]);
