@@ -12,10 +12,17 @@ use crate::queue::add_account;
 
 /// Stores a file for `ann`.
 fn store(log: &MemoryLog, path: &str, blob: u128) -> TransferId {
-    store_from(log, path, blob, Protocol::Https, "10.0.0.9:5555")
+    store_from(log, path, blob, Protocol::Https, "10.0.0.9:5555", NOW_MS)
 }
 
-pub(crate) fn store_from(log: &MemoryLog, path: &str, blob: u128, protocol: Protocol, remote: &str) -> TransferId {
+pub(crate) fn store_from(
+    log: &MemoryLog,
+    path: &str,
+    blob: u128,
+    protocol: Protocol,
+    remote: &str,
+    now_ms: u64,
+) -> TransferId {
     let stored = log.apply(Command::from(FileStored {
         account: AccountName::parse("ann").unwrap(),
         path: FilePath::parse(path).unwrap(),
@@ -27,8 +34,8 @@ pub(crate) fn store_from(log: &MemoryLog, path: &str, blob: u128, protocol: Prot
         protocol,
         remote: remote.to_owned(),
         condition: PutCondition::Any,
-        started_ms: NOW_MS,
-        now_ms: NOW_MS,
+        started_ms: now_ms,
+        now_ms,
     }));
     let Outcome::FileStored { transfer, .. } = stored else { panic!("{stored:?}") };
     transfer

@@ -187,8 +187,15 @@ async fn the_keys_invitations_links_and_files_of_a_moved_partner_withhold_its_fo
     uwe.add_ssh_keys("ann", &document(json!({"public_keys": key}))).await.unwrap();
     let invitation = uwe.invite_login("ann", &document(json!({}))).await.unwrap();
     assert_eq!(invitation.made_by, "uwe");
-    let transfer =
-        crate::dry_runs::store_from(&harness.log, "x", 1, flotilla_model::Protocol::Admin, "uwe from 192.0.2.1");
+    let now_ms = harness.log.state().clock_ms();
+    let transfer = crate::dry_runs::store_from(
+        &harness.log,
+        "x",
+        1,
+        flotilla_model::Protocol::Admin,
+        "uwe from 192.0.2.1",
+        now_ms,
+    );
 
     root.put_account("ann", &document(json!({"groups": ["retail"]})), None).await.unwrap();
     for (reader, maker) in [(&root, "uwe"), (&dora, "(withheld)")] {
