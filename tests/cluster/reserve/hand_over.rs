@@ -107,7 +107,7 @@ async fn a_closed_site_stays_closed_until_the_reserve_confirms_a_cancellation() 
     start_is_refused(&mut scene).await?;
     let promoted = scene.cluster.nodes[RESERVE].dir.display().to_string();
     let recovered = scene.cluster.dir.join("recovered").display().to_string();
-    let refused = flotilla(&["recover", &promoted, "--dir", &recovered, "--yes"])?;
+    let refused = flotilla(&["recover", &promoted, "--dir", &recovered, "--name", "127.0.0.1", "--yes"])?;
     assert!(String::from_utf8_lossy(&refused.stderr).contains("still works at"), "{refused:?}");
     scene.cluster.nodes[0].kill()?;
     scene.cluster.nodes[1].kill()?;
