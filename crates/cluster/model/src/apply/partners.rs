@@ -38,7 +38,9 @@ impl PartnerCommand {
 fn remove_account(state: &mut State, name: &AccountName) -> Result<Outcome, Rejection> {
     let row = state.partners.accounts().get(name).ok_or_else(|| NoSuchAccount { name: name.clone() })?;
     let own = state.settings_of(name).without_groups();
-    let has_expired = own.expires_ms().is_some_and(|expires_ms| expires_ms <= state.header.clock_ms);
+    // The command has no time, and that of an idle cluster lags.
+    let latest_ms = state.header.clock_ms.saturating_add(2 * crate::limits::CLOCK_TOLERANCE_MS);
+    let has_expired = own.expires_ms().is_some_and(|expires_ms| expires_ms <= latest_ms);
     let is_locked_out = !row.enabled || own.is_logins_only() || has_expired;
     if is_locked_out && state.formats().has(crate::Feature::StaffPermits) {
         state.integrations.check_disabled_removal(name, &row.password)?;

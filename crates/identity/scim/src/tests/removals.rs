@@ -103,6 +103,18 @@ async fn an_expiry_or_a_disabled_first_login_also_prevents_the_removal() {
 }
 
 #[tokio::test]
+async fn an_expiry_that_the_clusters_time_has_not_reached_yet_prevents_the_removal() {
+    for (ahead_ms, is_refused) in [(70_000, true), (3_600_000, false)] {
+        let company = Company::new();
+        company.log_in("s-ann", "ann", false).await;
+        let settings = vec![StoredSetting::ExpiresMs(Some(company.log.state().clock_ms() + ahead_ms))];
+        company.log.apply(Command::Partners(PutAccount(PutAccount { settings, ..PutAccount::new(ann(), 1) })));
+        let [of_account, _] = removals(&company);
+        assert_eq!(of_account.is_err(), is_refused);
+    }
+}
+
+#[tokio::test]
 async fn one_command_locks_out_an_administrator_who_is_gone() {
     let company = Company::new();
     let (user, _) = operator_who_has_left(&company).await;
