@@ -70,7 +70,11 @@ pub(super) const NEEDS: &[Need<'static>] = &[
     Need {
         name: "libfaketime",
         source: Source::Debian(&[file("/usr/lib/*/faketime/libfaketime.so.1", "faketime")]),
-        tests: &[cluster(&["clocks::", "recover::a_recovery_beside", "reserve::hand_over::a_closed_site_stays"])],
+        tests: &[cluster(&[
+            "clocks::",
+            "recover::a_recovery_beside_the_working_cluster_is_refused",
+            "reserve::hand_over::a_closed_site_stays_closed_until_the_reserve_confirms_a_cancellation",
+        ])],
     },
     // Privileges.
     Need { name: "network namespaces", source: Source::Right(Right::Networks), tests: &[CABLES, CHAOS, LINKS, DRILL] },
