@@ -19,10 +19,10 @@ pub(crate) struct ShiftSearch {
     widest: Option<(usize, ReadPosition)>,
     /// The same among the rows that have a number where a shift would put the amount.
     widest_suspect: Option<(usize, ReadPosition)>,
-    /// A row lacks the form of `1,234.50`: a whole number as its amount, and then one with cents.
-    has_plain_row: bool,
-    /// The first row of that form that fills a column behind the header's last name.
+    /// The first row that fills a column behind the header's last name, and has such a number.
     below_unnamed: Option<ReadPosition>,
+    /// One of these rows may change a sum that lacks `|all-rows`.
+    has_doubtful_sum: bool,
 }
 
 pub(crate) fn is_figure(text: &str) -> bool {
@@ -56,19 +56,16 @@ impl ShiftSearch {
         }
 
         let behind = |column: usize| texts.iter().skip(column + 1).take(columns - header_columns);
-        let is_split = |column: usize| {
-            behind(column).any(|text| has_cents(text))
-                && is_figure(&texts[column])
-                && !texts[column].contains(['.', ','])
-        };
-        self.has_plain_row |= !self.summed.iter().any(|(column, takes_all)| !takes_all && is_split(*column));
         let wider = |known: Option<(usize, ReadPosition)>| {
             known.filter(|(most, _)| *most >= columns).or(Some((columns, row.position)))
         };
         self.columns_min = Some(self.columns_min.map_or(columns, |least| least.min(columns)));
         self.widest = wider(self.widest);
-        if self.summed.iter().any(|(column, _)| behind(*column).any(|text| is_figure(text))) {
-            self.widest_suspect = wider(self.widest_suspect);
+        for (column, takes_all) in &self.summed {
+            if behind(*column).any(|text| is_figure(text)) {
+                self.widest_suspect = wider(self.widest_suspect);
+                self.has_doubtful_sum |= !takes_all;
+            }
         }
         match self.if_uneven(if self.is_lenient { self.widest_suspect } else { self.widest }) {
             Some(position) => Err(ReadError::File { position, problem: ReadProblem::MoreThanHeader }),
@@ -79,12 +76,12 @@ impl ShiftSearch {
     /// A header that ends with a delimiter has room for a shifted row.
     pub(crate) fn add_below_unnamed(&mut self, row: &Row, named_columns: usize) {
         let texts = texts_of(row);
-        let is_split = |(column, _): &(usize, bool)| {
-            texts.get(*column).is_some_and(|amount| !amount.contains(['.', ',']))
-                && texts.iter().skip(column + 1).any(|text| has_cents(text))
-        };
-        if texts.iter().skip(named_columns).any(|text| !text.is_empty()) && self.summed.iter().any(is_split) {
-            self.below_unnamed.get_or_insert(row.position);
+        let Some(last_filled) = texts.iter().skip(named_columns).rposition(|text| !text.is_empty()) else { return };
+        for (column, takes_all) in &self.summed {
+            if texts.iter().skip(column + 1).take(last_filled + 1).any(|text| is_figure(text)) {
+                self.below_unnamed.get_or_insert(row.position);
+                self.has_doubtful_sum |= !takes_all;
+            }
         }
     }
 
@@ -94,12 +91,9 @@ impl ShiftSearch {
 
     /// If all rows are shifted alike, only their numbers can show it.
     pub(crate) fn finish(&self, remarks: &mut RowRemarks) -> Result<(), ReadError> {
-        if let Some(position) = self.below_unnamed {
-            remarks.add(RowRemark::PossiblyShifted, position);
-        }
-        let suspect = self.widest_suspect.map(|(_, position)| position);
+        let suspect = self.widest_suspect.map(|(_, position)| position).or(self.below_unnamed);
         let Some(position) = suspect.or(self.if_uneven(self.widest)) else { return Ok(()) };
-        if !self.is_lenient && !self.has_plain_row {
+        if !self.is_lenient && self.has_doubtful_sum {
             return Err(ReadError::File { position, problem: ReadProblem::ShiftedAmounts });
         }
         remarks.add(RowRemark::PossiblyShifted, position);

@@ -18,12 +18,8 @@ struct Suspect {
 #[derive(Clone, Default)]
 pub(crate) struct WidthSearch {
     columns_min: Option<usize>,
-    /// Among whole amounts, a further one is no sign of a shift.
-    has_decimals: bool,
-    /// The widest row with any number behind its amount.
-    possible: Option<Suspect>,
-    /// The widest row in which only that number has cents.
-    likely: Option<Suspect>,
+    /// The widest row with a number behind its amount.
+    suspect: Option<Suspect>,
 }
 
 fn keep_wider(known: &mut Option<Suspect>, row: &Row, shift: Option<usize>) {
@@ -39,15 +35,10 @@ impl WidthSearch {
         let texts = texts_of(row);
         self.columns_min = Some(self.columns_min.map_or(texts.len(), |least| least.min(texts.len())));
 
+        let has_decimals = texts.get(column).is_some_and(|amount| amount.contains(['.', ',']));
+        let may_be_amount = if has_decimals { has_cents } else { is_figure };
         let mut shifts = 1..texts.len().saturating_sub(column);
-        let to_cents = shifts.clone().find(|shift| has_cents(&texts[column + shift]));
-        if texts.get(column).is_some_and(|amount| amount.contains(['.', ','])) {
-            self.has_decimals = true;
-            keep_wider(&mut self.possible, row, to_cents);
-        } else {
-            keep_wider(&mut self.possible, row, shifts.find(|shift| is_figure(&texts[column + shift])));
-            keep_wider(&mut self.likely, row, to_cents);
-        }
+        keep_wider(&mut self.suspect, row, shifts.find(|shift| may_be_amount(&texts[column + shift])));
     }
 
     /// A shift may also have moved the field that the sum's condition tests.
@@ -63,21 +54,17 @@ impl WidthSearch {
         };
         let is_unmet = !is_chosen_after(0);
         let mut shifts = 1..texts.len().saturating_sub(column);
-        let shift = shifts.find(|shift| is_unmet && is_chosen_after(*shift) && has_cents(&texts[column + shift]));
-        keep_wider(&mut self.possible, row, shift);
-        keep_wider(&mut self.likely, row, shift);
+        let shift = shifts.find(|shift| is_unmet && is_chosen_after(*shift) && is_figure(&texts[column + shift]));
+        keep_wider(&mut self.suspect, row, shift);
     }
 
     pub(crate) fn finish(&self, remarks: &mut RowRemarks) -> Result<(), ReadError> {
         let is_wider = |row: &Suspect| self.columns_min.is_some_and(|least| row.columns >= least);
-        if let Some(Suspect { position, .. }) =
-            self.likely.filter(|row| is_wider(row) && self.has_decimals && !remarks.is_lenient)
-        {
+        let Some(Suspect { position, .. }) = self.suspect.filter(is_wider) else { return Ok(()) };
+        if !remarks.is_lenient {
             return Err(ReadError::File { position, problem: ReadProblem::WiderEntry });
         }
-        if let Some(row) = self.possible.filter(is_wider) {
-            remarks.add(RowRemark::PossiblyShifted, row.position);
-        }
+        remarks.add(RowRemark::PossiblyShifted, position);
         Ok(())
     }
 }

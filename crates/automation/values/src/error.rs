@@ -61,11 +61,11 @@ pub enum ReadProblem {
     #[error("the row has more columns than the header; a field with a delimiter needs quotes")]
     MoreThanHeader,
     #[error(
-        "every row has more columns than the header, and its amount looks shifted; quote fields with a delimiter, or add |all-rows to the sum"
+        "the row has more columns than the header names, so the next number may be its amount; quote fields with a delimiter, or add |all-rows to the sum if the layout is right"
     )]
     ShiftedAmounts,
     #[error(
-        "the row has more columns than other entries, and its amount looks shifted; quote fields with a delimiter, or add |all-rows to the sum"
+        "the row has more columns than other entries, so a later number may be its amount; quote fields with a delimiter, or add |all-rows to the sum if the layout is right"
     )]
     WiderEntry,
     #[error("the header has no column {0:?}; check the column's name, and the settings `delimiter` and `charset`")]

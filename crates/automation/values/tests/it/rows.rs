@@ -91,10 +91,20 @@ fn an_empty_last_column_does_not_hide_a_shifted_row() {
 
 #[test]
 fn rows_that_are_all_shifted_fail_if_their_numbers_show_it() {
-    check(CSV, "", "a=sum(b)", "a,b,c\nx,1,234.50,\ny,2,000.00,\n", "! line 2: every row has more columns");
-    check(CSV, "", "a=sum(c)", "a,b,c,d\nAcme, Inc,4712,5000.00,\n", "! line 2: every row has more columns");
+    for (column, file) in [
+        ("b", "a,b,c\nx,1,234.50,\ny,2,000.00,\n"),
+        ("c", "a,b,c,d\nAcme, Inc,4712,5000.00,\n"),
+        ("c", "a,b,c,d\nAcme, Inc,1.25,5000.00,\n"),
+        ("b", "a,b,c\nx,5,000,\n"),
+        ("b", "a,b,c,\nx,5,000.00,fuel\n"),
+        ("b", "a,b,c,\nx,5,000,fuel\n"),
+    ] {
+        check(CSV, "", &format!("a=sum({column})"), file, "! line 2: the row has more columns than the header names");
+    }
     check(CSV, "", "a=sum(b)|all-rows", "a,b,c\nx,3,234.50,\n", "3");
-    check(CSV, "", "a=sum(b)", "a,b,c\nx,1.25,234.50,\n", "1.25");
+    check(CSV, "", "a=sum(b)|all-rows", "a,b,c,\nx,3,234.50,fuel\n", "3");
+    check(CSV, "", "a=sum(b)", "a,b,c,d\nx,1.25,debit,234.50,\n", "1.25");
+    check(CSV, "", "a=sum(b)", "a,b,c,\nx,1.25,234.50,\n", "1.25");
 }
 
 #[test]
@@ -120,7 +130,8 @@ fn an_entry_that_is_wider_than_others_fails_if_its_amount_looks_shifted() {
         ("a=sum(3)", "Acme, Inc,4712,5000.00\nAnn,4711,10.00\n", 1),
         ("a=sum(3[1=D])", "H,20270104\nD,Ann,10.00,rent\nD,Bob,5,000.00,fuel\n", 3),
         ("a=sum(3[2=D])", "Ann,D,10.00\nAcme, Inc,D,5000.00\n", 2),
-        ("a=sum(b)", "a,b,c,\nAnn,10.00,rent\nBob,5,000.00,fuel\n", 3),
+        ("a=sum(b)", "a,b,c,d\nAnn,10.00,rent\nBob,5,000.00,fuel\n", 3),
+        ("a=sum(2)", "Ann,10,rent\nBob,5,000,fuel\n", 2),
     ] {
         check(CSV, "", values, file, &format!("! line {line}: the row has more columns than other entries"));
 
@@ -130,7 +141,6 @@ fn an_entry_that_is_wider_than_others_fails_if_its_amount_looks_shifted() {
     }
     check(CSV, "", "a=sum(2)", "Ann,10.00,rent\nBob,5,fuel,urgent\n", "15.00");
     check(CSV, "", "a=sum(2)", "Ann,10,0.50\nBob,5,0.25\n", "15");
-    check(CSV, "", "a=sum(b)", "a,b,c\nAnn,10\nBob,5,0.25\n", "15");
     check(CSV, "", "a=sum(3[1=D])", "D,Ann,10.00\nD,Bob,5.00\nT,D,2,15.00\n", "15.00");
     check(CSV, "", "a=sum(2)|all-rows", "Ann,10.00\nBob,5,0.25\n", "15.00");
 }
