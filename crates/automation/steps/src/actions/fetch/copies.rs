@@ -3,7 +3,7 @@
 //! A run forgets a file's row if the file has been gone for a day. Lasting marks in the same table record what must be known for longer.
 
 use flotilla_clock::now_ms;
-use flotilla_model::{Feature, FetchedFile, FilePath, RemoteFate, RunChange, Sha256};
+use flotilla_model::{Feature, FetchedFile, RemoteFate, RunChange, Sha256};
 use flotilla_routes::archive_of;
 use flotilla_sites::Session;
 
@@ -29,11 +29,14 @@ fn conversion_mark(path: &str) -> Sha256 {
     hash(&format!("conversion {path}"))
 }
 
-/// Whether two folders differ only in digits, and only where enough of them stand together for a date.
-fn differ_by_date(one: &str, other: &str) -> bool {
+fn is_date(part: &str) -> bool {
     const DATE_DIGITS_MIN: usize = 6;
-    let shape = |folder: &str| folder.replace(|letter: char| letter.is_ascii_digit(), "0");
-    let is_date = |part: &str| part.bytes().filter(u8::is_ascii_digit).count() >= DATE_DIGITS_MIN;
+    part.bytes().filter(u8::is_ascii_digit).count() >= DATE_DIGITS_MIN
+}
+
+/// Whether two paths differ only in digits, and only where enough of them stand together for a date.
+fn differ_by_date(one: &str, other: &str) -> bool {
+    let shape = |path: &str| path.replace(|letter: char| letter.is_ascii_digit(), "0");
     let mut parts = one.split(char::is_alphabetic).zip(other.split(char::is_alphabetic));
     one != other && shape(one) == shape(other) && parts.all(|(left, right)| left == right || is_date(left))
 }
@@ -58,6 +61,24 @@ fn sign_of_time(modified_ms: Option<u64>, left_ms: u64, fate: RemoteFate, asks: 
         fate == RemoteFate::Deleted && modified_ms.is_some_and(|at_ms| at_ms.abs_diff(left_ms) <= DELETION_MS_MAX);
     let sign = if asks || is_of_deletion { CopySign::TimeOfMove } else { CopySign::Possible };
     modified_ms.is_none_or(|at_ms| at_ms <= left_ms + CLOCK_DIFFERENCE_MS_MAX).then_some(sign)
+}
+
+/// Judges equal contents that are stored as `path`, after the file that was stored as `former` has left the site.
+fn sign_of_path(former: Option<&str>, path: &str, fate: RemoteFate, is_recursive: bool) -> Option<CopySign> {
+    // A file that the step has removed can only return in another folder, such as a bin.
+    let is_removed = fate == RemoteFate::Deleted;
+    if is_removed && !is_recursive {
+        return None;
+    }
+    let Some(former) = former else {
+        let may_be_daily = path.split(char::is_alphabetic).any(is_date);
+        return Some(if may_be_daily { CopySign::Possible } else { CopySign::Likely });
+    };
+    let folder = |path: &str| path.rsplit_once('/').unwrap_or_default().0.to_owned();
+    let is_same_folder = folder(former) == folder(path);
+    let is_namesake = former.rsplit('/').next() == path.rsplit('/').next();
+    let is_new = differ_by_date(former, path) || (is_removed && is_same_folder && !is_namesake);
+    (!is_new).then_some(CopySign::Likely)
 }
 
 impl Fetching<'_> {
@@ -151,17 +172,12 @@ impl Fetching<'_> {
         }
 
         let state = self.run.state();
-        let folder = |path: &FilePath| path.as_str().rsplit_once('/').unwrap_or_default().0.to_owned();
-        let is_origin = |row: &FetchedFile| {
-            let is_namesake = |former: &FilePath| {
-                former.file_name() == download.path.file_name()
-                    && !differ_by_date(&folder(former), &folder(&download.path))
-            };
-            state.transfers.upload_of(row.blob).is_some_and(|upload| is_namesake(&upload.path))
-                && sign_of_time(file.modified_ms, left_by_ms(*row, now_ms()), row.fate, true).is_some()
+        let sign_of = |row: &FetchedFile| {
+            sign_of_time(file.modified_ms, left_by_ms(*row, now_ms()), row.fate, true)?;
+            let former = state.transfers.upload_of(row.blob).map(|upload| upload.path.as_str());
+            sign_of_path(former, download.path.as_str(), row.fate, self.step.recursive)
         };
-        (self.step.recursive && departures.vanished_with(stored.sha256).iter().any(is_origin))
-            .then_some(CopySign::Likely)
+        departures.with_contents(stored.sha256).iter().filter_map(sign_of).max()
     }
 
     /// Keeps later runs from storing this version from this path.
@@ -190,7 +206,7 @@ impl Fetching<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::{CopySign, RemoteFate, differ_by_date, sign_of_time};
+    use super::{CopySign, RemoteFate, differ_by_date, sign_of_path, sign_of_time};
 
     #[test]
     fn a_file_that_was_written_long_after_a_deletion_is_no_copy_in_a_bin() {
@@ -201,6 +217,24 @@ mod tests {
             (7_200_000, true, None),
         ] {
             assert_eq!(sign_of_time(Some(modified_ms), 1000, RemoteFate::Deleted, asks), sign);
+        }
+    }
+
+    #[test]
+    fn equal_contents_under_a_new_name_are_a_copy_unless_only_a_date_differs() {
+        use RemoteFate::{Deleted, Missing};
+        let likely = Some(CopySign::Likely);
+        for (former, path, fate, is_recursive, sign) in [
+            (Some("pay.csv"), "old/pay-20270104.csv", Missing, true, likely),
+            (Some("pay.csv"), "pay.csv.done", Missing, false, likely),
+            (Some("pay.csv"), "bin/R81.csv", Deleted, true, likely),
+            (Some("pay1.csv"), "pay2.csv", Deleted, true, None),
+            (Some("pay.csv"), "other.csv", Deleted, false, None),
+            (Some("20270103/r-20270103.csv"), "20270104/r-20270104.csv", Missing, true, None),
+            (None, "old/pay.csv", Missing, true, likely),
+            (None, "r-20270104.csv", Missing, true, Some(CopySign::Possible)),
+        ] {
+            assert_eq!(sign_of_path(former, path, fate, is_recursive), sign, "{former:?} and {path}");
         }
     }
 

@@ -29,7 +29,7 @@ impl Departures {
         self.paths.insert(path, departure);
         self.versions.insert((checksum, row.version));
         let rows = self.by_contents.entry(checksum).or_default();
-        if departure == Departure::Vanished && rows.len() < ROWS_PER_CONTENTS_MAX {
+        if rows.len() < ROWS_PER_CONTENTS_MAX {
             rows.push(row);
         }
     }
@@ -42,7 +42,7 @@ impl Departures {
         self.versions.contains(&(checksum, version))
     }
 
-    pub(super) fn vanished_with(&self, checksum: Sha256) -> &[FetchedFile] {
+    pub(super) fn with_contents(&self, checksum: Sha256) -> &[FetchedFile] {
         self.by_contents.get(&checksum).map_or(&[], Vec::as_slice)
     }
 }
