@@ -231,7 +231,7 @@ impl Recorder {
         }
     }
 
-    /// Writes all pending rows, before shutdown.
+    /// Writes all pending rows now.
     pub async fn flush(&self) {
         tokio::join!(self.refusals.flush(), self.write());
     }

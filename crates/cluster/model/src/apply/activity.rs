@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 use crate::tracking::{Activity, ActivityKind, TrackingCommand, add_activity, feed_read, forget_activity};
-use crate::{Feature, FilePath, NoSuchIntegration, Outcome, Rejection, State, expectations, files, legacy, reviews};
+use crate::{
+    AccountName, BlobId, Feature, FilePath, NoSuchIntegration, Outcome, Rejection, State, expectations, files, gate,
+    legacy, reviews,
+};
 
 /// Each node gathers its rows for a second, so a download and a rename are recorded this close to each other, in either order.
 const RECENT_MS: u64 = 10_000;
@@ -36,7 +39,7 @@ pub(crate) fn record_activity(state: &mut State, rows: &[Activity], now_ms: u64)
         }
         // A fetched file may be replaced or cleaned up, and the recipient of our own link need not be the partner.
         if let Some(blob) = row.fetched.filter(|_| !row.is_through_staff_link()) {
-            files::note_download(state, &row.account, &row.path, blob, row.at_ms);
+            note_download(state, &row.account, &row.path, blob, row.at_ms);
         }
         match (row.kind, &row.failure) {
             (ActivityKind::Login, None) => reviews::note_login(state, &row),
@@ -53,6 +56,12 @@ pub(crate) fn record_activity(state: &mut State, rows: &[Activity], now_ms: u64)
     let came = if has_limits { rows.iter().map(Activity::records).sum() } else { rows.len() };
     forget_activity(state, 2 * came + 1);
     Ok(Outcome::Done)
+}
+
+fn note_download(state: &mut State, account: &AccountName, path: &str, blob: BlobId, at_ms: u64) {
+    if !gate::is_read_back(state, account, path) {
+        files::note_download(state, account, path, blob, at_ms);
+    }
 }
 
 /// Marks the files that were renamed before their download was recorded. `added` is the number of new rows.
@@ -85,6 +94,6 @@ fn follow_renames(state: &mut State, added: usize) {
         }
     }
     for (account, path, blob, at_ms) in moved {
-        files::note_download(state, &account, path.as_str(), blob, at_ms);
+        note_download(state, &account, path.as_str(), blob, at_ms);
     }
 }

@@ -211,6 +211,9 @@ pub(super) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outco
     if let Some(leftover) = leftover {
         leftover.move_aside(state, account, to);
     }
+    if let Some(file) = entry.file().filter(|_| routing.as_ref().is_some_and(|one| one.route().is_none())) {
+        crate::gate::note_filing(state, account, from, to, file);
+    }
     replace(state, &old, None);
     state.files.drop_locks_within(&old);
     match entry.file().cloned().zip(routing) {

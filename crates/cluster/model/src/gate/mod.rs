@@ -21,6 +21,7 @@
 //! | `places` | paths at sites: the latest version, and the trigger that must follow |
 //! | `consent` | the effects of a release and of a rejection |
 //! | `certainty` | the doubts that forbid reporting a file as not delivered |
+//! | `downloads` | files that a shared folder's owner takes without a run |
 //! | `coverage` | the destinations that a release covers |
 //! | `late` | the facts that a restore of late files brings |
 //! | `collectors` | the guards of schedules and other accounts that a run's files have yet to reach |
@@ -40,6 +41,7 @@ mod consent;
 mod continuations;
 mod copies;
 mod coverage;
+mod downloads;
 mod expiry;
 mod fallbacks;
 mod flights;
@@ -86,6 +88,8 @@ pub(crate) use copies::{
     delivered_twin, end_run, has_delivered_all, has_finished_last_send, lacks_only_report, note_late_confirmation,
     note_late_refusal, only_twin_at, proves_absence,
 };
+pub use downloads::depends_on_download;
+pub(crate) use downloads::{is_read_back, note_filing};
 pub(crate) use expiry::{EXAMINED_PER_TICK, expire};
 pub use fallbacks::is_finished_fallback;
 pub use flights::left_out;

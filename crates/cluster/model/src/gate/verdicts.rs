@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::downloads::{is_taken_by_download, note_taken};
 use super::later_runs::awaits_owner;
 use super::lost_periods::is_unaccounted;
 use super::shares::awaited_sharing;
@@ -151,23 +152,11 @@ pub(crate) fn withdraw_file(state: &mut State, account: &AccountName, path: &Fil
     let is_spare =
         state.queue.events_of_contents(file.blob).filter_map(EventRecord::file).any(|own| is_kept(&own.path));
     if is_taken_by_download(state, account, path, file) {
-        crate::reconciliation::note_download_by_owner(state, file.transfer);
-        crate::outcomes::note_download_by_owner(state, account, file.transfer);
+        note_taken(state, account, file);
     } else if !is_spare && !crate::parameters::temporary_names(state).contain(path.file_name()) {
         note_lost_name(state, account, path, file);
         withdraw(state, account, path, file);
     }
-}
-
-/// Whether the owner of a shared folder deletes a member's checked file after its download, before a run of the owner has taken it.
-fn is_taken_by_download(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
-    file.fetched_ms.is_some()
-        && super::has_entered_share(state, file.transfer)
-        && crate::reconciliation::is_left_to(state, account, file.transfer)
-        && state.owner_of(account, path.as_str()) == *account
-        && !state.gate.has_bar(file.transfer)
-        && state.queue.events_of_contents(file.blob).next().is_none()
-        && runs::contents_selected_by_others(state, account).all(|blob| blob != file.blob)
 }
 
 /// Marks a guarded file that loses the name under which a schedule was going to find it. A selection under another name ends the mark.
@@ -306,6 +295,10 @@ pub(crate) fn withdraw_folder(
         let is_in_share = state.share_around(account, path).is_some();
         let mut files = Vec::new();
         for (below, file) in Walk::of(folder).files() {
+            if is_taken_by_download(state, account, path, file) {
+                note_taken(state, account, file);
+                continue;
+            }
             withdraw(state, account, path, file);
             if is_in_share || state.gate.standings.contains(&file.transfer) {
                 files.extend(FilePath::parse(&format!("{path}/{below}")).ok().map(|path| (path, file)));

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use flotilla_model::{
-    ActivityKind, ChangeProperties, Command, CopyEntry, Lock, LockEntry, LockToken, MakeFolder, MoveEntry, NotRouted,
-    Outcome, Rejection, RemoveFile, RemoveFolder, RenameBasis, Sha256, contents,
+    ActivityKind, ChangeProperties, Command, CopyEntry, FilePath, Lock, LockEntry, LockToken, MakeFolder, MoveEntry,
+    NotRouted, Outcome, Rejection, RemoveFile, RemoveFolder, RenameBasis, Sha256, contents, gate,
 };
 use tokio::time::{Instant, sleep};
 
@@ -17,6 +17,9 @@ use crate::problem::Problem;
 /// How long a copy waits for the repair of its original. SFTP clients wait at least 15 s for a response.
 const REPAIR_PATIENCE: Duration = Duration::from_secs(8);
 const REPAIR_CHECK_INTERVAL: Duration = Duration::from_millis(250);
+/// Each node records its downloads once a second.
+const DOWNLOAD_RECORD_PATIENCE: Duration = Duration::from_secs(2);
+const DOWNLOAD_RECORD_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Permit {
     pub async fn make_folder(&self) -> Result<(), Problem> {
@@ -31,6 +34,7 @@ impl Permit {
     /// With `expected`, only a file with these contents is removed.
     pub async fn remove_file(&self, expected: Option<Sha256>) -> Result<(), Problem> {
         let Operation::Remove(path) = self.operation() else { return Err(self.misused("remove a file")) };
+        self.wait_for_download_records(path).await;
         let command = Command::Files(RemoveFile { account: self.account().clone(), path: path.clone(), expected });
         self.propose(command, Repeat::Never).await?;
         self.record(ActivityKind::Delete, None);
@@ -41,6 +45,7 @@ impl Permit {
         let (Operation::Remove(path), Some(_)) = (self.operation(), self.entry()?.folder()) else {
             return Err(self.misused("remove a folder"));
         };
+        self.wait_for_download_records(path).await;
         let account = self.account().clone();
         let path = path.clone();
         self.propose(Command::Files(RemoveFolder { account, path, with_contents, now_ms: now_ms() }), Repeat::Never)
@@ -93,10 +98,11 @@ impl Permit {
                     })),
                 )
             }
-            _ => (
-                ActivityKind::Rename,
-                Command::Files(MoveEntry(MoveEntry { account, from, to, replaces, now_ms, expected, source_sha256 })),
-            ),
+            _ => {
+                self.wait_for_download_records(&from).await;
+                let rename = MoveEntry { account, from, to, replaces, now_ms, expected, source_sha256 };
+                (ActivityKind::Rename, Command::Files(MoveEntry(rename)))
+            }
         };
         let committed = self.propose(command, Repeat::Never).await.map_err(|error| match error {
             CommitError::Rejected { rejection: Rejection::ConditionFailed, .. } if source_sha256.is_some() => {
@@ -144,6 +150,20 @@ impl Permit {
             sleep(REPAIR_CHECK_INTERVAL).await;
         }
         Ok(())
+    }
+
+    /// Downloads are recorded late, and possibly by another node. Their records decide whether a member's file counts as delivered.
+    async fn wait_for_download_records(&self, path: &FilePath) {
+        let partners = &self.caller().partners;
+        let is_undecided = || gate::depends_on_download(&partners.state(), self.account(), path);
+        if !is_undecided() {
+            return;
+        }
+        let deadline = Instant::now() + DOWNLOAD_RECORD_PATIENCE;
+        partners.activity.flush().await;
+        while is_undecided() && Instant::now() < deadline {
+            sleep(DOWNLOAD_RECORD_CHECK_INTERVAL).await;
+        }
     }
 
     /// Sets the client-supplied modification time and properties. A property without a value is removed.

@@ -1,5 +1,6 @@
 //! Guarded files that lose their names, or are rejected, before a later step or run has delivered them.
 
+use flotilla_model::gate::depends_on_download;
 use flotilla_model::outcomes::FileOutcome::{Accepted, Failed, Held, Rejected};
 use flotilla_model::reconciliation::{Reconciler, Reconciliation, ReconciliationScope};
 
@@ -165,21 +166,49 @@ fn the_owners_run_holds_a_file_that_the_member_has_deleted() {
     assert_eq!(reported(&state), DELIVERED);
 }
 
-#[test]
-fn a_checked_upload_is_open_until_the_owner_has_sent_it() {
+/// The upload of the member `b` has passed its guard, and waits for the owner's schedule.
+fn checked_for_owner(folder: &str, upload: &str) -> State {
     let mut state = sharing(Vec::new());
     let checks = route("b", "file.received", vec![action(ActionKind::Guard)]);
-    apply(&mut state, [schedule("out", vec![send()]), checks, answer_route("b"), stored("b", "payments/x", 1, 1)]);
+    apply(&mut state, [schedule(folder, vec![send()]), checks, answer_route("b"), stored("b", upload, 1, 1)]);
     let id = claimed(&mut state, 1, 1)[0];
     guard(&mut state, id);
     ended(&mut state, id, WorkEnd::Done);
     assert_eq!((answered(&mut state), reported(&state)), (Vec::new(), OPEN));
+    state
+}
 
-    let mut taken = state.clone();
-    let rows = vec![crate::activity::downloaded("a", "out/x", 1, CREATED_MS)];
-    apply(&mut taken, [RecordActivity { rows, now_ms: CREATED_MS }.into(), remove("a", "out/x")]);
-    assert_eq!((answered(&mut taken), reported(&taken), is_skipped(&taken)), (vec![Accepted], DELIVERED, false));
+fn download(account: &str, file: &str) -> Command {
+    let rows = vec![crate::activity::downloaded(account, file, 1, CREATED_MS)];
+    RecordActivity { rows, now_ms: CREATED_MS }.into()
+}
 
+#[test]
+fn a_checked_upload_is_delivered_if_the_owner_downloads_it_and_clears_it_away() {
+    let state = checked_for_owner("out/in", "payments/in/x");
+    let folder = RemoveFolder { account: name("a"), path: path("out/in"), with_contents: true, now_ms: CREATED_MS };
+    for clearing in [remove("a", "out/in/x"), Command::Files(folder), relocate("a", "out/in/x", "done/x")] {
+        let mut state = state.clone();
+        let depends =
+            |state: &State| ["out/in", "out/in/x"].map(|one| depends_on_download(state, &name("a"), &path(one)));
+        assert_eq!(depends(&state), [true; 2]);
+        apply(&mut state, [download("a", "out/in/x")]);
+        assert_eq!(depends(&state), [false; 2]);
+        apply(&mut state, [clearing]);
+        assert_eq!((answered(&mut state), reported(&state), is_skipped(&state)), (vec![Accepted], DELIVERED, false));
+    }
+}
+
+#[test]
+fn a_members_own_download_delivers_nothing() {
+    let mut state = checked_for_owner("out", "payments/x");
+    apply(&mut state, [download("b", "payments/x"), remove("a", "out/x")]);
+    assert_eq!((answered(&mut state), reported(&state), is_skipped(&state)), (vec![Failed], ENDED, true));
+}
+
+#[test]
+fn a_checked_upload_is_open_until_the_owner_has_sent_it() {
+    let mut state = checked_for_owner("out", "payments/x");
     for loss in [stored("b", "payments/x", 2, 1), remove("b", "payments/x"), remove("a", "out/x")] {
         let mut state = state.clone();
         apply(&mut state, [loss]);
