@@ -185,6 +185,9 @@ impl<'a> FileLedger<'a> {
                 one.account = plan.account.as_ref();
                 one.occasion = plan.occasion;
                 one.credit(fact.by.as_deref());
+            } else if plan.occasion == Occasion::Selection && *destination == Addressee::Mailbox {
+                // Both sites have shared the file, each after a release of its own.
+                self.needless_releases.extend(fact.by.as_deref().map(|by| (plan.run, by)));
             }
         }
     }
