@@ -67,6 +67,20 @@ pub struct OpenImportView {
     /// Present if the import is limited to approved changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approved: Option<ImportListView>,
+    /// Absent in the response of a node of release 0.10.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_user: Option<OldUserView>,
+}
+
+/// The partner's Unix user at the old server. An import leaves out the entries that this user may not read.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct OldUserView {
+    /// The user's name and number.
+    pub names: Vec<String>,
+    /// The names and numbers of the user's groups.
+    pub groups: Vec<String>,
+    /// The value of `Access.trustOldServers`.
+    pub trusts_server: bool,
 }
 
 /// An import that has ended.

@@ -193,7 +193,7 @@ pub use file_archive::{
 };
 pub use file_import::{
     EntryProblem, ImportChanges, ImportListView, ImportRequest, ImportResultView, ImportTotals, ImportedFile,
-    ImportedFolder, ImportedPaths, OpenImportView, RecalledFile, RecalledFiles, SiteCopy, SiteCopyRequest,
+    ImportedFolder, ImportedPaths, OldUserView, OpenImportView, RecalledFile, RecalledFiles, SiteCopy, SiteCopyRequest,
     SiteCopyResult, SourceFile, SourceListing, SourceQuery,
 };
 pub use flotilla_reports::{

@@ -90,8 +90,12 @@ impl Partner {
 
     /// An import runs without a cluster, so `apply` decides whether such an account may be enabled.
     pub(crate) fn mark_unread_rules(&mut self) {
+        self.add_variable(OLD_RULES, "unread");
+    }
+
+    pub(crate) fn add_variable(&mut self, name: &str, value: &str) {
         if let Value::Array(variables) = self.settings.entry("variables".to_owned()).or_insert_with(|| json!([])) {
-            variables.push(json!(format!("{OLD_RULES}=unread")));
+            variables.push(json!(format!("{name}={value}")));
         }
     }
 

@@ -135,11 +135,13 @@ pub struct FileOrder {
 pub trait FileStore: Send + Sync + 'static {
     fn store(&self, order: FileOrder, bytes: ContentStream) -> BoxFuture<'_, Result<FileSaved, ApiError>>;
 
-    /// Paths are relative to the base of the site.
+    /// Paths are relative to the base of the site. `home` is the top folder of `user`.
     fn list_site<'a>(
         &'a self,
         site: &'a IntegrationName,
         folder: &'a str,
+        user: &'a flotilla_api::OldUserView,
+        home: &'a str,
     ) -> BoxFuture<'a, Result<SourceListing, ApiError>>;
 
     /// Reads the files of these orders for their SHA-256.

@@ -7,6 +7,19 @@ const OTHERS_READ: u32 = 0o004;
 const GROUP_RIGHTS: u32 = 0o070;
 const OTHERS_RIGHTS: u32 = 0o007;
 const NON_OWNERS_WRITE: u32 = 0o022;
+const FILE_TYPE: u32 = 0o170_000;
+const FOLDER: u32 = 0o040_000;
+
+/// The partner's Unix user at the old server. Listings show either names or numbers, so each list may have both.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct OldUser {
+    pub names: Vec<String>,
+    pub groups: Vec<String>,
+    /// The partner's top folder.
+    pub home: String,
+    /// `Access.trustOldServers`: an entry is left out only if it cannot be the partner's.
+    pub trusts_server: bool,
+}
 
 /// The owner, group and Unix mode of a file or a folder.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,10 +34,30 @@ fn is_root(name: &str) -> bool {
     matches!(name, "root" | "0")
 }
 
-impl FileOwnership {
-    /// The reason for which a [private](Self::is_private_in) entry is left out.
-    pub const PRIVATE: &str = "its owner and mode seem to keep it from the partner; change them or exclude it, or set Access.trustOldServers for a site with virtual users";
+#[derive(Clone, Copy)]
+enum UserClass {
+    Group = 3,
+    Others = 0,
+}
 
+/// The files of a folder also need the right to enter it.
+fn lets_read(mode: u32, class: UserClass) -> bool {
+    let needed = if mode & FILE_TYPE == FOLDER { 0o5 } else { 0o4 };
+    (mode >> class as u32) & needed == needed
+}
+
+impl OldUser {
+    /// Adds the owner of the partner's top folder, unless that is root, as in a chroot.
+    pub fn with_owner_of(mut self, home: Option<&FileOwnership>) -> Self {
+        if let Some(home) = home.filter(|home| !is_root(&home.owner)) {
+            self.names.push(home.owner.clone());
+            self.groups.extend((home.group == home.owner).then(|| home.group.clone()));
+        }
+        self
+    }
+}
+
+impl FileOwnership {
     pub fn new(user_id: u32, group_id: u32, mode: u32) -> Self {
         Self { owner: user_id.to_string(), group: group_id.to_string(), mode, is_hard_link: false }
     }
@@ -37,12 +70,16 @@ impl FileOwnership {
         let rights = columns.next()?;
         let names: u64 = columns.next()?.parse().ok()?;
         let is_hard_link = rights.starts_with('-') && names > 1;
-        let may_be_private = rights.starts_with(['-', 'd']) && rights.get(7..10) == Some("---");
-        let is_wanted = is_hard_link || may_be_private || (rights.starts_with('d') && text.ends_with(" ."));
-        if !is_wanted {
+        let is_folder = rights.starts_with('d');
+        // A capital letter marks a special bit without the right to execute.
+        let is_set = |right: u8| u32::from(right.is_ascii_lowercase());
+        let mode = rights.bytes().skip(1).take(9).fold(0, |mode, right| (mode << 1) | is_set(right));
+        let mode = if is_folder { mode | FOLDER } else { mode };
+        let is_open = lets_read(mode, UserClass::Group) && lets_read(mode, UserClass::Others);
+        let may_be_private = rights.starts_with(['-', 'd']) && rights.len() >= 10 && !is_open;
+        if !is_hard_link && !may_be_private && !(is_folder && text.ends_with(" .")) {
             return None;
         }
-        let mode = rights.bytes().skip(1).take(9).fold(0, |mode, right| (mode << 1) | u32::from(right != b'-'));
         let owner = columns.next()?.chars().take(NAME_CHARACTERS_MAX).collect();
         let group = columns.next()?.chars().take(NAME_CHARACTERS_MAX).collect();
         Some(Box::new(Self { owner, group, mode, is_hard_link }))
@@ -54,18 +91,47 @@ impl FileOwnership {
             && (is_root(&self.group) || (self.mode & GROUP_RIGHTS) == 0)
     }
 
-    /// Whether this entry is closed to the partner who uses the folder. The partner's user is unknown, and may be any owner who could
-    /// have made the entry, except root. If the folder too admits only root, the server does not rely on modes.
-    ///
-    /// A server with virtual users may run as root and own everything. A trusted one counts as such, unless the folder has another owner.
-    pub fn is_private_in(&self, folder: Option<&Self>, trusts_server: bool) -> bool {
-        if trusts_server && folder.is_none_or(|folder| is_root(&folder.owner) && is_root(&folder.group)) {
-            return false;
+    /// Whether the modes prove that the partner, who can enter `folder`, can read this entry of it.
+    fn is_open_to(&self, user: &OldUser, folder: Option<&Self>) -> bool {
+        let closed = folder.filter(|folder| folder.mode & OTHERS_RIGHTS == 0);
+        let has_same_owner = closed.is_some_and(|folder| folder.owner == self.owner);
+        if user.names.contains(&self.owner)
+            || (has_same_owner && closed.is_some_and(|folder| folder.mode & GROUP_RIGHTS == 0))
+        {
+            return true;
         }
-        let Some(folder) = folder else { return self.admits_only_root() };
-        let is_foreign = self.owner != folder.owner && !is_root(&folder.owner) && (folder.mode & NON_OWNERS_WRITE) == 0;
-        (is_foreign && (self.mode & (GROUP_RIGHTS | OTHERS_RIGHTS)) == 0)
+        if user.groups.contains(&self.group) {
+            return lets_read(self.mode, UserClass::Group);
+        }
+        // The partner is the owner of a closed folder, or in its group.
+        let has_same_users =
+            closed.is_some_and(|folder| folder.group == self.group && (has_same_owner || is_root(&folder.owner)));
+        lets_read(self.mode, UserClass::Others) || (has_same_users && lets_read(self.mode, UserClass::Group))
+    }
+
+    /// Whether no user who could have made this entry is the partner. A server with virtual users may run as root and own everything.
+    fn is_foreign_in(&self, folder: Option<&Self>) -> bool {
+        let Some(folder) = folder.filter(|folder| !is_root(&folder.owner) || !is_root(&folder.group)) else {
+            return false;
+        };
+        let has_other_owner =
+            self.owner != folder.owner && !is_root(&folder.owner) && (folder.mode & NON_OWNERS_WRITE) == 0;
+        (has_other_owner && (self.mode & (GROUP_RIGHTS | OTHERS_RIGHTS)) == 0)
             || (self.admits_only_root() && !folder.admits_only_root())
+    }
+
+    /// The reason to leave this entry of `folder` out, if the old server may keep it from the partner.
+    pub fn privacy_problem(&self, user: &OldUser, folder: Option<&Self>) -> Option<String> {
+        let is_private = !self.is_open_to(user, folder) && (!user.trusts_server || self.is_foreign_in(folder));
+        is_private.then(|| {
+            format!(
+                "it belongs to {}:{} with the mode {:03o}, so the partner may not be allowed to read it; change that or exclude it, \
+                 or name the partner's user or group in the variable old_user or old_groups",
+                self.owner,
+                self.group,
+                self.mode & 0o777
+            )
+        })
     }
 
     /// Whether the users of the folder can read this file themselves, so that a link to it gains them nothing.
@@ -98,44 +164,47 @@ mod tests {
         assert_eq!(of("-rw-r--r-- 1 bob bob", "a"), None);
     }
 
+    fn ann(trusts_server: bool) -> OldUser {
+        let groups = vec!["ann".to_owned(), "sftp".to_owned()];
+        OldUser { names: vec!["ann".to_owned()], groups, home: String::new(), trusts_server }
+    }
+
+    fn listed(start: &str, name: &str) -> Option<Box<FileOwnership>> {
+        FileOwnership::of_line(format!("{start} 7 Mar 3 12:00 {name}").as_bytes())
+    }
+
     #[test]
-    fn only_a_trusted_server_may_keep_the_partners_files_as_root() {
-        let file = FileOwnership::new(0, 0, 0o640);
-        for (owner, is_certain) in [(None, false), (Some(0), false), (Some(1000), true)] {
-            let folder = owner.map(|id| FileOwnership::new(id, id, 0o755));
-            assert!(file.is_private_in(folder.as_ref(), false));
-            assert_eq!(file.is_private_in(folder.as_ref(), true), is_certain);
+    fn an_entry_is_taken_only_if_the_partner_can_read_it_or_the_server_is_trusted() {
+        // The last columns say whether the entry is left out without trust, and with it.
+        for (entry, folder, is_doubted, is_foreign) in [
+            ("-rw------- 1 root root", "drwx------ 2 ann ann", true, true),
+            ("-rw------- 1 bob bob", "drwxr-xr-x 2 ann ann", true, true),
+            ("-rw-r----- 1 bob bob", "drwxr-xr-x 2 ann ann", true, false),
+            ("-rw------- 1 bob bob", "drwxr-xr-x 2 bob bob", true, false),
+            ("-rw------- 1 bob bob", "drwxr-xr-x 2 root root", true, false),
+            ("-rw------- 1 bob bob", "", true, false),
+            ("-rw--w--w- 1 root root", "drwxr-xr-x 2 root root", true, false),
+            ("-rw----r-- 1 root sftp", "drwxr-xr-x 2 root root", true, false),
+            ("drwxr-xr-T 2 0 0", "drwxr-xr-x 2 0 0", true, false),
+            ("-rw-r----- 1 erp sftp", "drwx------ 2 ann ann", false, false),
+            ("-rw-r----- 1 erp pay", "drwxr-x--- 2 root pay", false, false),
+            ("-rw------- 1 ann ann", "drwxrwx--- 2 erp ann", false, false),
+            ("drwx------ 2 ann ann", "drwxr-xr-x 2 root root", false, false),
+            ("-rw------- 1 root root", "drwx------ 2 root root", false, false),
+        ] {
+            let problem =
+                |user: OldUser| listed(entry, "a").unwrap().privacy_problem(&user, listed(folder, ".").as_deref());
+            let verdicts = (problem(ann(false)).is_some(), problem(ann(true)).is_some());
+            assert_eq!(verdicts, (is_doubted, is_foreign), "{entry} in {folder}");
         }
     }
 
     #[test]
-    fn entries_that_cannot_be_the_partners_are_left_out() {
-        for (entry, folder, is_private) in [
-            ("-rw------- 1 root root", "drwx------ 2 ann ann", true),
-            ("drwxr-x--- 2 0 0", "drwxr-xr-x 2 0 0", true),
-            ("-rw------- 1 bob bob", "drwxr-xr-x 2 ann ann", true),
-            ("-rw-r----- 1 root ann", "drwx------ 2 ann ann", false),
-            ("-rw------- 1 ann ann", "drwxrwx--- 2 erp ann", false),
-            ("drwx------ 2 ann ann", "drwxr-xr-x 2 root root", false),
-            ("-rw------- 1 root root", "drwx------ 2 root root", false),
-        ] {
-            let mut entries = crate::protocol::FolderEntries::default();
-            for (start, name) in [(entry, "a"), (folder, ".")] {
-                let ownership = FileOwnership::of_line(format!("{start} 7 Mar 3 12:00 {name}").as_bytes());
-                entries.ownerships.insert(name.to_owned(), *ownership.unwrap());
-            }
-            if entry.starts_with('d') {
-                entries.folders.push("a".to_owned());
-            } else {
-                entries.files.push(crate::RemoteFile {
-                    path: "a".to_owned(),
-                    length: 7,
-                    modified_ms: None,
-                    version: String::new(),
-                });
-            }
-            entries.leave_out_foreign(false);
-            assert_eq!((entries.unusable.len(), entries.count()), (usize::from(is_private), 1), "{entry} in {folder}");
+    fn the_owner_of_the_home_is_the_partner_unless_it_is_root() {
+        for (id, is_private) in [(1000, false), (0, true)] {
+            let home = FileOwnership::new(id, id, FOLDER | 0o755);
+            let user = ann(false).with_owner_of(Some(&home));
+            assert_eq!(FileOwnership::new(id, id, 0o600).privacy_problem(&user, Some(&home)).is_some(), is_private);
         }
     }
 }

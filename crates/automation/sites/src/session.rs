@@ -73,8 +73,8 @@ pub struct Session {
     pub(crate) download_options: Arc<TransferOptions>,
     /// Ends with a slash. See [`Self::refusing_links`].
     pub(crate) partner_home: Option<Arc<str>>,
-    /// See [`Self::trusting_server`].
-    pub(crate) trusts_server: bool,
+    /// See [`Self::on_behalf_of`].
+    pub(crate) old_user: Arc<crate::OldUser>,
 }
 
 #[derive(Clone)]
@@ -110,7 +110,7 @@ impl Session {
             relisting: Arc::default(),
             download_options: Arc::default(),
             partner_home: None,
-            trusts_server: false,
+            old_user: Arc::default(),
         }
     }
 

@@ -1,10 +1,10 @@
 //! Keeps a session from following links that a partner has made. The site's user may have more rights than that partner.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::error::{Result, SiteError, found};
 use crate::protocol::FolderEntries;
-use crate::{FileOwnership, Session};
+use crate::{OldUser, Session};
 
 impl FolderEntries {
     /// The symbolic links, and the hard links to files that the folder's users cannot read.
@@ -14,21 +14,24 @@ impl FolderEntries {
         foreign.map(|(name, _)| name).chain(&self.links).cloned().collect()
     }
 
-    /// Leaves out links and private entries. Links to folders are unusable already.
-    pub(crate) fn leave_out_foreign(&mut self, trusts_server: bool) {
+    /// Leaves out links and the entries that `user` may not read. Links to folders are unusable already.
+    fn leave_out_foreign(&mut self, user: Option<&OldUser>) {
         let links = self.refused_links();
         let linked = self.files.extract_if(.., |file| links.contains(&file.path));
         let why = "it is a link, which is not followed; replace a symbolic or hard link with a copy";
         self.unusable.extend(linked.map(|file| (file.path, false, why.to_owned())));
 
+        let Some(user) = user else { return };
         let folder = self.ownerships.get(".");
-        let is_private = |name: &str| {
-            name != ".." && self.ownerships.get(name).is_some_and(|one| one.is_private_in(folder, trusts_server))
-        };
-        let files = self.files.extract_if(.., |file| is_private(&file.path)).map(|file| (file.path, false));
-        let folders = self.folders.extract_if(.., |name| is_private(name)).map(|name| (name, true));
-        self.unusable
-            .extend(files.chain(folders).map(|(name, is_folder)| (name, is_folder, FileOwnership::PRIVATE.to_owned())));
+        let entries = self.ownerships.iter().filter(|(name, _)| !matches!(name.as_str(), "." | ".."));
+        let problems: BTreeMap<_, _> =
+            entries.filter_map(|(name, one)| Some((name, one.privacy_problem(user, folder)?))).collect();
+        let files = self.files.extract_if(.., |file| problems.contains_key(&file.path)).map(|file| (file.path, false));
+        let folders = self.folders.extract_if(.., |name| problems.contains_key(name)).map(|name| (name, true));
+        for (name, is_folder) in files.chain(folders) {
+            let problem = problems[&name].clone();
+            self.unusable.push((name, is_folder, problem));
+        }
     }
 }
 
@@ -56,9 +59,9 @@ impl Session {
         self
     }
 
-    /// Applies `Access.trustOldServers` to [private entries](FileOwnership::is_private_in).
-    pub fn trusting_server(mut self, is_trusted: bool) -> Self {
-        self.trusts_server = is_trusted;
+    /// Names the partner whose private entries are not left out with those of other users.
+    pub fn on_behalf_of(mut self, user: OldUser) -> Self {
+        self.old_user = user.into();
         self
     }
 
@@ -69,7 +72,11 @@ impl Session {
             entries.links.extend(shown.links);
             entries.ownerships.extend(shown.ownerships);
         }
-        entries.leave_out_foreign(self.trusts_server);
+        let is_home = folder == self.old_user.home.trim_matches('/');
+        let user = OldUser::clone(&self.old_user).with_owner_of(entries.ownerships.get(".").filter(|_| is_home));
+        // The server applies the partner's rights to the partner's own login.
+        let is_own_login = self.settings().user.as_ref().is_some_and(|login| self.old_user.names.contains(login));
+        entries.leave_out_foreign((!is_own_login).then_some(&user));
         Ok(entries)
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use flotilla_model::migration::{OLD_GROUPS, OLD_USER};
 use serde_json::json;
 
 use super::access::Access;
@@ -82,6 +83,17 @@ struct Neighbours<'a> {
     /// The number of ordinary users in each chroot.
     counts: BTreeMap<String, usize>,
     homes: BTreeSet<(String, &'a str)>,
+}
+
+/// Names and numbers as the value of a variable. A word that does not fit only makes an import leave more files out.
+fn as_words(names: &[String], ids: &[u32]) -> String {
+    const VALUE_BYTES_MAX: usize = 255;
+    let is_word = |name: &&String| !name.contains(|one: char| one.is_whitespace() || one.is_control() || one == ';');
+    let mut words: Vec<_> = ids.iter().map(u32::to_string).chain(names.iter().filter(is_word).cloned()).collect();
+    while words.join(" ").len() > VALUE_BYTES_MAX {
+        words.pop();
+    }
+    words.join(" ")
 }
 
 impl Neighbours<'_> {
@@ -210,6 +222,8 @@ impl Layout {
             partner.block("the user's top folder is the whole disk: set the variable old_home and the rights yourself");
         } else {
             partner.set_old_home(&self.old_home);
+            partner.add_variable(OLD_USER, &as_words(std::slice::from_ref(&user.name), &[user.id]));
+            partner.add_variable(OLD_GROUPS, &as_words(&user.groups, &user.group_ids));
             modes::add_rights(partner, files, mounts, user, &self.old_home, &self.rights);
         }
         for (key, path) in [("home_path", &self.home_path), ("start_folder", &self.start_folder)] {

@@ -7,12 +7,13 @@ use std::sync::Arc;
 use actix_web::web;
 use flotilla_api::{
     Done, FileSaved, ImportChanges, ImportRequest, ImportResultView, ImportTotals, ImportedFile, ImportedPaths,
-    OpenImportView, Page, RecalledFile, RecalledFiles, SiteCopyRequest, SiteCopyResult, SourceListing, SourceQuery,
-    from_ms, to_ms,
+    OldUserView, OpenImportView, Page, RecalledFile, RecalledFiles, SiteCopyRequest, SiteCopyResult, SourceListing,
+    SourceQuery, from_ms, to_ms,
 };
 use flotilla_model::approvals::{EffectKind, requires_import_list};
 use flotilla_model::migration::{
-    IMPORT_CHANGES_MAX, ImportChange, ImportResult, OpenImport, copy_at, has_copies, old_home_of,
+    IMPORT_CHANGES_MAX, ImportChange, ImportResult, OLD_GROUPS, OLD_USER, OpenImport, copy_at, has_copies, old_home_of,
+    old_names_of, trusts_old_servers,
 };
 use flotilla_model::{
     AccountName, BeginImport, ChangeImported, Command, EndImport, GroupName, ImportTooWide, Integration,
@@ -169,6 +170,14 @@ fn skipped_names(state: &State, account: &AccountName) -> Vec<String> {
     names
 }
 
+fn old_user(state: &State, account: &AccountName) -> OldUserView {
+    OldUserView {
+        names: old_names_of(state, account, OLD_USER),
+        groups: old_names_of(state, account, OLD_GROUPS),
+        trusts_server: trusts_old_servers(state),
+    }
+}
+
 fn describe(state: &State, account: &AccountName, folder: String) -> OpenImportView {
     let last = state.migration.import_of(account).and_then(|row| row.last.as_ref());
     let open = state.migration.import_of(account).and_then(|row| row.open_at(now_ms()));
@@ -184,6 +193,7 @@ fn describe(state: &State, account: &AccountName, folder: String) -> OpenImportV
         has_record: has_copies(state, account),
         is_fully_recorded: state.migration.import_of(account).is_some_and(|row| row.is_fully_recorded),
         approved: open.and_then(|open| open.list.as_deref()).map(import_lists::view),
+        old_user: Some(old_user(state, account)),
         is_scanned: true,
         scanner: partners::scanner_of(state, account).map(ToString::to_string),
     }
@@ -290,20 +300,22 @@ async fn list_source(
 ) -> Result<web::Json<SourceListing>, ApiError> {
     let (state, account, open) = open_import(&admin, &guard, &name).await?;
     let home = old_home_of(&state, &account).map(|home| format!("{}/", home.trim_matches('/')));
+    let user = old_user(&state, &account);
     drop(state);
     let (site, folder) = at_site(&open, &query.folder)?;
     let (_, top) = at_site(&open, "")?;
     let permit = admin.authorise(&guard.0, StaffAction::Import(&account, vec![EffectKind::ReadNames.on_all()])).await?;
+    let partner_top = home.as_deref().filter(|home| top.starts_with(home)).unwrap_or(&top);
     // The partner may have made a link of the import's own folder.
     let mut part = top.as_str();
     while query.folder.is_empty() && home.as_deref().is_some_and(|home| part.starts_with(home)) {
         let parent = part.rsplit_once('/').map_or("", |(parent, _)| parent);
-        if !permit.list_site(site, parent).await?.folders.iter().any(|folder| folder == part) {
-            return Err(ApiError::new(Code::WrongState, format!("{site}: {part} is missing, or is a link")));
+        if !permit.list_site(site, parent, &user, partner_top).await?.folders.iter().any(|folder| folder == part) {
+            return Err(ApiError::new(Code::WrongState, format!("{site}: {part} is missing, private or a link")));
         }
         part = parent;
     }
-    let mut listing = permit.list_site(site, &folder).await?;
+    let mut listing = permit.list_site(site, &folder, &user, partner_top).await?;
     let paths = listing.files.iter_mut().map(|file| &mut file.path).chain(&mut listing.folders);
     for path in paths.chain(listing.left_out.iter_mut().map(|entry| &mut entry.path)) {
         *path = path.strip_prefix(&top).unwrap_or(path).trim_start_matches('/').to_owned();

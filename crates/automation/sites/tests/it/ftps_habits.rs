@@ -211,13 +211,14 @@ async fn an_empty_listing_without_mlsd_does_not_prove_that_the_folder_is_readabl
 
 #[tokio::test]
 async fn an_old_home_is_judged_by_the_owners_that_only_list_shows() -> Result<()> {
-    use std::os::unix::fs::{MetadataExt, PermissionsExt};
+    use std::os::unix::fs::PermissionsExt;
     let (server, session) = start("", &[]).await?;
     let path = server.root.join("notes");
     std::fs::write(&path, "x")?;
     std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o600))?;
     let session = session.refusing_links("");
-    assert_eq!(session.list("", false).await?.is_empty(), path.metadata()?.uid() == 0);
-    assert_eq!(session.trusting_server(true).list("", false).await?.len(), 1);
+    assert_eq!(session.list("", false).await?, []);
+    let trusting = flotilla_sites::OldUser { trusts_server: true, ..Default::default() };
+    assert_eq!(session.on_behalf_of(trusting).list("", false).await?.len(), 1);
     Ok(())
 }

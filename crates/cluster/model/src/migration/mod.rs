@@ -31,7 +31,10 @@ pub use import_list::ImportList;
 pub use imports::{FileImport, IMPORT_ACCOUNTS_MAX, IMPORT_CHANGES_MAX, ImportChange, ImportResult, OpenImport};
 pub(crate) use imports::{record_abandoned_imports, record_rest_of_import, store_imported};
 pub(crate) use old_home::chooses_old_home;
-pub use old_home::{OLD_HOME, OLD_RULES, OLD_SERVER, TRUST_OLD_SERVERS, old_home_of, trusts_old_servers};
+pub use old_home::{
+    OLD_GROUPS, OLD_HOME, OLD_RULES, OLD_SERVER, OLD_USER, TRUST_OLD_SERVERS, old_home_of, old_names_of,
+    trusts_old_servers,
+};
 pub use old_passwords::{OldServerAnswer, PasswordTrial, PasswordTrials, TrialState};
 pub use rejection::MigrationRejection;
 

@@ -60,7 +60,7 @@ impl AdministratorsFiles {
             return Err(at_site(site, "this kind of site hides links that a partner may have made")
                 .remedy("use SFTP, or set Access.trustOldServers if the folders have no such links"));
         }
-        Ok(session.trusting_server(is_trusted))
+        Ok(session)
     }
 
     /// The download checks that the file has not changed meanwhile, and its checksum if the site offers one.
@@ -141,9 +141,14 @@ impl FileStore for AdministratorsFiles {
         &'a self,
         site: &'a IntegrationName,
         folder: &'a str,
+        user: &'a flotilla_api::OldUserView,
+        home: &'a str,
     ) -> BoxFuture<'a, Result<SourceListing, ApiError>> {
         Box::pin(async move {
-            let listing = self.session(site).await?.one_level(folder).await.map_err(|error| at_site(site, error))?;
+            let flotilla_api::OldUserView { names, groups, trusts_server } = user.clone();
+            let user = flotilla_sites::OldUser { names, groups, home: home.to_owned(), trusts_server };
+            let session = self.session(site).await?.on_behalf_of(user);
+            let listing = session.one_level(folder).await.map_err(|error| at_site(site, error))?;
             let left_out = listing
                 .left_out
                 .into_iter()

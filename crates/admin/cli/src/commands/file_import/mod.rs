@@ -144,6 +144,7 @@ async fn import(
         passed_on: open.passed_on.clone(),
         passed_on_names: open.passed_on_names.clone(),
         skipped_names: open.skipped_names.clone(),
+        old_user: open.old_user.clone(),
     };
     let tree = match arguments.site {
         Some(_) => source::of_site(client, &open.account, selection).await?,

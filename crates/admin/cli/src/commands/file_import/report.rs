@@ -114,7 +114,7 @@ fn listed(entries: Vec<(&String, &str)>) -> impl Iterator<Item = String> {
 pub(super) fn in_words(results: &[AccountImport]) -> String {
     let hint = "\"unchanged\" rests on sizes and times at the site; --checksum also compares the contents";
     let hint = results.iter().any(|result| result.has_trusted_site).then(|| hint.to_owned());
-    let access = "the import cannot see groups or access lists: remove files that the old server kept from a partner";
+    let access = "the import cannot see access control lists: remove files that the old server kept from a partner";
     let access = results.iter().any(|result| result.copied > 0).then(|| access.to_owned());
     results.iter().flat_map(AccountImport::lines).chain(access).chain(hint).collect::<Vec<_>>().join("\n")
 }

@@ -8,10 +8,10 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use flotilla_api::{EntryProblem, SourceQuery, to_ms};
+use flotilla_api::{EntryProblem, OldUserView, SourceQuery, to_ms};
 use flotilla_client::Client;
 use flotilla_model::{FilePath, matches_pattern};
-use flotilla_sites::{EntryMark, FileOwnership};
+use flotilla_sites::{EntryMark, FileOwnership, OldUser};
 
 use super::copying::patiently;
 use crate::commands::call;
@@ -30,6 +30,7 @@ pub(super) struct Selection {
     /// The patterns of the names that are fetched, by those of the folders. `None` stands for all names.
     pub(super) passed_on_names: Option<BTreeMap<String, Vec<String>>>,
     pub(super) skipped_names: Vec<String>,
+    pub(super) old_user: Option<OldUserView>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -167,9 +168,33 @@ fn is_foreign_link(path: &Path, facts: &Metadata) -> bool {
     !ownership(facts).is_readable_in(folder.as_ref())
 }
 
+/// Looks the names up in a file such as `/etc/passwd`, unless they include numbers: this machine may not be the old host.
+fn ids_of(names: &[String], table: &str) -> Vec<String> {
+    if names.iter().any(|name| name.parse::<u32>().is_ok()) {
+        return names.to_vec();
+    }
+    let id_of = |line: &str| {
+        let columns: Vec<_> = line.split(':').collect();
+        columns.get(2).filter(|_| names.iter().any(|name| name == columns[0])).map(|id| (*id).to_owned())
+    };
+    std::fs::read_to_string(table).unwrap_or_default().lines().filter_map(id_of).collect()
+}
+
+/// A local folder shows only numbers. A cluster of release 0.10 trusts the old server.
+fn local_user(view: Option<&OldUserView>, root: &Path) -> OldUser {
+    let user = OldUser {
+        names: view.map_or_else(Vec::new, |view| ids_of(&view.names, "/etc/passwd")),
+        groups: view.map_or_else(Vec::new, |view| ids_of(&view.groups, "/etc/group")),
+        home: String::new(),
+        trusts_server: view.is_none_or(|view| view.trusts_server),
+    };
+    user.with_owner_of(root.metadata().ok().as_ref().map(ownership).as_ref())
+}
+
 /// Blocks. Follows no link below `root`, because a partner may have made it.
 pub(super) fn of_folder(root: &Path, selection: Selection) -> Result<SourceTree> {
     let root = root.canonicalize().with_context(|| format!("cannot read the folder {}", root.display()))?;
+    let user = local_user(selection.old_user.as_ref(), &root);
     let mut tree = SourceTree { root: Some(root.clone()), selection, ..SourceTree::default() };
     let mut waiting = vec![String::new()];
     while let Some(folder) = waiting.pop() {
@@ -185,16 +210,18 @@ pub(super) fn of_folder(root: &Path, selection: Selection) -> Result<SourceTree>
             }
         };
         let of_folder = root.join(&folder).metadata().ok().as_ref().map(ownership);
-        let is_private = |facts: &Metadata| ownership(facts).is_private_in(of_folder.as_ref(), false);
         for entry in entries {
             let name = entry.file_name();
             let origin = format!("{folder}{}{}", if folder.is_empty() { "" } else { "/" }, name.to_string_lossy());
-            match entry.metadata() {
+            let facts = entry.metadata();
+            let privacy_problem =
+                facts.as_ref().ok().and_then(|facts| ownership(facts).privacy_problem(&user, of_folder.as_ref()));
+            match facts {
                 _ if name.to_str().is_none() => {
                     tree.leave_out(&origin, "the name is not UTF-8; convert it, for example with convmv")
                 }
                 Ok(facts) if is_foreign_link(&entry.path(), &facts) => tree.leave_out(&origin, HARD_LINK),
-                Ok(facts) if is_private(&facts) => tree.leave_out(&origin, FileOwnership::PRIVATE),
+                Ok(_) if privacy_problem.is_some() => tree.leave_out(&origin, privacy_problem.unwrap_or_default()),
                 Ok(facts) if facts.is_dir() || facts.is_file() => {
                     waiting.extend(tree.add(entry_of(origin.clone(), &facts), facts.is_dir()).then_some(origin));
                 }

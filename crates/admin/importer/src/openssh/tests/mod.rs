@@ -117,7 +117,7 @@ fn a_user_keeps_password_keys_and_paths_and_the_hash_stays_in_the_values() {
     let file: Value = toml::from_str(&done.configuration).unwrap();
     let ann = json!({
         "groups": ["old-server"], "protocols": ["sftp"], "home_path": "/home/ann",
-        "variables": ["old_home=/home/ann", "old_server=ftp1"],
+        "variables": ["old_home=/home/ann", "old_user=1000 ann", "old_groups=1000 900 ann sftp", "old_server=ftp1"],
         "password_hash": "${secret:HASH_ANN}",
         "ssh_keys": [{"public_key": KEY, "label": "laptop", "networks": ["192.0.2.0/24"]}],
     });

@@ -69,8 +69,14 @@ impl StaffPermit<'_> {
         self.settle(storing.await).await
     }
 
-    pub(crate) async fn list_site(&self, site: &IntegrationName, folder: &str) -> Result<SourceListing, ApiError> {
-        self.file_store(&[EffectKind::ReadNames.on_all()])?.list_site(site, folder).await
+    pub(crate) async fn list_site(
+        &self,
+        site: &IntegrationName,
+        folder: &str,
+        user: &flotilla_api::OldUserView,
+        home: &str,
+    ) -> Result<SourceListing, ApiError> {
+        self.file_store(&[EffectKind::ReadNames.on_all()])?.list_site(site, folder, user, home).await
     }
 
     pub(crate) async fn hash_at_site(

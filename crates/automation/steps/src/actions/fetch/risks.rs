@@ -13,7 +13,7 @@ const FOLDER_LINK: &str =
 const SECOND_COPY: &str = "Another step of this account fetches an overlapping folder, so a file that both select arrives twice: separate them with `names` or `exclude`.";
 const SAME_VERSION: &str = "A new file with the name, size and time of a fetched one is left out: if the site is a mailbox, set its `ignore_times`.";
 const OLD_RIGHTS: &str =
-    "The step cannot see groups or access lists: name files that the old server keeps from the partner in `exclude`.";
+    "The step cannot see access control lists: name files that the old server keeps from the partner in `exclude`.";
 const OLD_SESSION: &str = "A partner who has downloaded a file at the old server but not yet deleted it gets it again: move the address at a quiet time.";
 
 /// The facts about a step's site and account that decide its risks.

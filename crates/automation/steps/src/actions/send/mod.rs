@@ -24,6 +24,7 @@ use std::sync::{Arc, OnceLock};
 
 use flotilla_clock::now_ms;
 use flotilla_integrations::{ConnectError, LoginPurpose};
+use flotilla_model::migration::{OLD_GROUPS, OLD_USER, old_home_of, old_names_of, trusts_old_servers};
 use flotilla_model::{DELIVERIES_MAX, Deliveries, DeliveryState, FilePath, RunChange, SendFollowUp, StepResult};
 use flotilla_routes::{SendPlan, SendStep, SendWait, is_new_generation, settings_of_site, wait_before_send};
 use flotilla_sites::{BlobHash, Delivery, Session, SiteError, Source, TransferOptions};
@@ -99,15 +100,22 @@ impl StepRun<'_> {
             return Ok(session);
         }
         let state = self.state();
-        let home = flotilla_model::migration::old_home_of(&state, &event.account);
-        let is_trusted = flotilla_model::migration::trusts_old_servers(&state);
+        let home = old_home_of(&state, &event.account);
+        let is_trusted = trusts_old_servers(&state);
         if home.is_some() && session.hides_links() && !is_trusted {
             return Err(StepFailure::permanent(
                 "this kind of site hides links that a partner may have made in the old home; \
                  use SFTP, or set Access.trustOldServers if the homes have no such links",
             ));
         }
-        Ok(session.refusing_links(home.unwrap_or_default()).trusting_server(is_trusted))
+        let home = home.unwrap_or_default();
+        let user = flotilla_sites::OldUser {
+            names: old_names_of(&state, &event.account, OLD_USER),
+            groups: old_names_of(&state, &event.account, OLD_GROUPS),
+            home: home.to_owned(),
+            trusts_server: is_trusted,
+        };
+        Ok(session.refusing_links(home).on_behalf_of(user))
     }
 
     /// Records in the cluster whether the site has responded. Over HTTPS, only a request can show that.
