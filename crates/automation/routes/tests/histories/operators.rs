@@ -15,7 +15,7 @@ pub(crate) struct Question {
     arrivals: usize,
     files: Vec<FileNumber>,
     receivers: Vec<Receiver>,
-    earlier_copy: Option<TransferId>,
+    shows_earlier_copy: bool,
     /// The earlier versions that the hold offers to withdraw.
     withdrawable: Vec<TransferId>,
     warns_of_trigger: bool,
@@ -198,14 +198,14 @@ impl World {
 
     pub(crate) fn question_of(&self, verb: Verb, event: &EventRecord) -> Question {
         let earlier_copy = |event: &EventRecord| self.state.runs.hold(event.id)?.earlier;
-        let withdrawable = gate::earlier_copies(&self.state, event).withdrawable;
+        let gate::EarlierCopies { count, withdrawable, .. } = gate::earlier_copies(&self.state, event);
         let mut question = Question {
             asked_ms: self.now_ms,
             arrivals: self.ledger.arrivals.len(),
             files: self.files_of(event),
             receivers: receiver_of(event).map_or_else(|| self.setup.flow.receivers().to_vec(), |one| vec![one]),
             // A twin in a shared folder is shown even if the hold has another reason.
-            earlier_copy: earlier_copy(event).or(withdrawable.first().copied()),
+            shows_earlier_copy: earlier_copy(event).is_some() || count > 0 || !withdrawable.is_empty(),
             withdrawable,
             warns_of_trigger: self.state.runs.hold(event.id).is_some_and(|hold| hold.reason.contains("may follow")),
             has_arrived: false,
@@ -267,12 +267,12 @@ impl World {
         }
         match verb {
             Verb::Release | Verb::Replace => {
-                known.is_reopened |= question.is_repetition && question.earlier_copy.is_some();
+                known.is_reopened |= question.is_repetition && question.shows_earlier_copy;
                 self.ledger.note_release(file, question.asked_ms);
                 if cause == Cause::One(verb) && question.warns_of_trigger {
                     self.ledger.note_checked_site(file);
                 }
-                if cause == Cause::One(verb) && question.earlier_copy.is_some() {
+                if cause == Cause::One(verb) && question.shows_earlier_copy {
                     self.ledger.note_consent(file, &covered, &question.files);
                 }
                 for earlier in question.withdrawable.iter().filter(|_| verb == Verb::Replace) {

@@ -87,7 +87,8 @@ impl KnownFile {
             self.submitted_ms = late.submitted_ms;
             self.owed_to = late.owed_to.clone();
         }
-        if self.cut_off_ms == common.cut_off_ms {
+        // A run that a person has released at the old site replaces that of the new site, whose guard may have run later.
+        if self.cut_off_ms == common.cut_off_ms || late.lifted_cut_off_ms > common.lifted_cut_off_ms {
             self.cut_off_ms = late.cut_off_ms.filter(|at_ms| Some(*at_ms) != self.lifted_cut_off_ms);
         }
         self.bars.retain(|bar| late.bars.contains(bar) || !common.bars.contains(bar));
