@@ -74,7 +74,7 @@ pub(crate) fn note_stranded_upload(state: &mut State, event: &EventRecord) {
     }
 }
 
-/// Whether a partner would bring its guarded file into a shared folder beside the copy that a step makes, or has made.
+/// Whether a partner would bring its guarded file into a shared folder that has had it, or that a step will give a copy.
 pub(super) fn doubles_shared_copy(
     state: &State,
     way: WayIn,
@@ -103,9 +103,16 @@ pub(super) fn doubles_shared_copy(
     } else {
         has_entered_share(state, file.transfer)
     };
-    let was_shared_by_step = has_entered
-        && state.transfer(file.transfer).is_some_and(|row| row.account == *account && !is_in_share(&row.path));
-    was_shared_by_step
+    let upload = state.transfer(file.transfer).filter(|row| row.account == *account);
+    let runs = || state.queue.events_of_contents(file.blob).filter(|run| run.account == *account);
+    let is_payment = state.gate.is_guarded(file.transfer) || runs().any(|run| run.route.has_guard());
+    let later_names = upload.into_iter().flat_map(|row| row.names()).map(|name| &name.path);
+    let mut names =
+        later_names.chain(upload.map(|row| &row.path)).chain(runs().filter_map(|run| Some(&run.file()?.path)));
+    let lies_there =
+        is_payment && names.any(|path| is_in_share(path) && runs::is_in_folder(state, account, path, file.blob));
+    (has_entered && upload.is_some())
+        || lies_there
         || state.queue.events_of_contents(file.blob).any(will_share)
         || (awaited_sharing(state, account, file.transfer, std::slice::from_ref(from), None).is_some()
             && keeps_contents())

@@ -7,6 +7,7 @@
 //! | `late_runs` | runs and deliveries that continue after late files |
 //! | `late_states` | the reported states of files from a lost period |
 //! | `outcomes` | the balance of a day, and the outcomes of files |
+//! | `shares` | second names and second copies in shared folders |
 //! | `answers` | the answers to senders after resubmissions and recoveries |
 
 mod answers;
@@ -15,6 +16,7 @@ mod late_runs;
 mod late_states;
 mod outcomes;
 mod recoveries;
+mod shares;
 
 use flotilla_model::Release;
 

@@ -1,0 +1,25 @@
+//! Second names and second copies in shared folders.
+
+use super::{SAVE, breaks_no_rule, twin};
+use crate::action::{Action, OperatorAction, PartnerAction, Recovery, Target, Verb, Waiver, WayBack};
+use crate::flows::Flow;
+
+const RELEASE: Action = Action::Operator(OperatorAction::One(Verb::Release, Target::Run(1)));
+
+#[test]
+fn a_spare_copy_does_not_enter_the_shared_folder_of_its_original() {
+    let copy = Action::Partner(PartnerAction::Copy { file: 1, to: "check/a_7_x" });
+    let second_name = Action::Partner(PartnerAction::Move { file: 1, to: "in/b_7_x" });
+    breaks_no_rule(Flow::SharedUploads, &[twin(1), copy, second_name]);
+    breaks_no_rule(Flow::SharedUploads, &[twin(1), Action::Work, copy, second_name]);
+}
+
+#[test]
+fn a_day_balances_if_both_sites_have_released_a_repetition() {
+    let resubmit = Action::Operator(OperatorAction::Resubmit(1));
+    let promote = Action::Recovery(Recovery::FromSaved(WayBack::ForcedPromotion, Waiver::Guards));
+    let late_files = Action::Recovery(Recovery::LateFiles { has_base: true, is_complete: false });
+    let before = [twin(1), Action::Work, resubmit, Action::Work, RELEASE, SAVE, Action::Work];
+    let after = [promote, Action::WorkPartly { on: Target::Run(1), moves: 3 }, RELEASE, Action::Work, late_files];
+    breaks_no_rule(Flow::SharedCopies, &[&before[..], &after].concat());
+}
