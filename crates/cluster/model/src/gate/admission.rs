@@ -11,10 +11,11 @@ use super::flights::{Flight, FlightKey, begin_flight, land_at_once, leave_out};
 use super::passage::{Departure, Passage, Recipient};
 use super::ruling::Ruling;
 use super::share_entries::departures_to_shares;
+use super::standing::Bar;
 use crate::holds::{self, HoldRequest};
 use crate::outcome::Outcome;
 use crate::queue::{EventEnd, EventRecord};
-use crate::routes::Step;
+use crate::routes::{Step, passing_steps};
 use crate::runs::{DeliveryState, RunChange};
 use crate::state::State;
 use crate::{As2Change, guards, runs, transfers};
@@ -256,6 +257,20 @@ fn stop(state: &mut State, event: &EventRecord, step: u32, ruling: Ruling, reque
         note_objections(&mut state.gate, event.id, ruling.objections.into_keys());
     }
     STOPPED
+}
+
+/// Ends an upload's run at its guard if late files have brought the upload's rejection. A route that only checks meets no gate.
+pub(crate) fn stop_rejected_upload(state: &mut State, event: &EventRecord, change: &RunChange) -> Option<Outcome> {
+    let file = event.file().filter(|_| matches!(change, RunChange::Guard(_)))?.transfer;
+    let is_rejected = state.gate.bar_of(file) == Some(Bar::Rejected)
+        && passing_steps(&event.route.steps).next().is_none()
+        && state.formats().has(crate::Feature::SafeRecovery);
+    is_rejected.then(|| {
+        state.header.totals.leases_lost += 1;
+        runs::record_spare_reports(state, event);
+        end_barred_run(state, event, &format!("{} was rejected", file.in_words()));
+        STOPPED
+    })
 }
 
 /// Ends a run that may not deliver one of its files. The beginning of an upload that has continued is no failure.

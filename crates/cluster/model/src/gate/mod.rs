@@ -69,7 +69,9 @@ use crate::ids::{Sha256, TransferId};
 use crate::indexed_table::IndexedTable;
 use crate::table::Table;
 
-pub(crate) use admission::{DeliveryPermit, admit_call, admit_change, admit_publication, end_barred_run};
+pub(crate) use admission::{
+    DeliveryPermit, admit_call, admit_change, admit_publication, end_barred_run, stop_rejected_upload,
+};
 pub use admission::{has_cut_off, is_closed, must_record_call};
 pub(crate) use adoption::{adopt_transfer, begin_adoption, continue_adoption, note_unseen_run};
 pub use aliases::SiteLocation;

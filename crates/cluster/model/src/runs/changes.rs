@@ -97,6 +97,9 @@ pub(super) fn change_run(state: &mut State, command: &ChangeRun) -> Result<Outco
         // The earlier files are finished even if the gate stops this one.
         note_progress(state, &event, *step, (*done, false));
     }
+    if let Some(stopped) = gate::stop_rejected_upload(state, &event, change) {
+        return Ok(stopped);
+    }
     let permit = match gate::admit_change(state, &event, *step, change, *now_ms) {
         Ok(permit) => permit,
         Err(stopped) => return Ok(stopped),

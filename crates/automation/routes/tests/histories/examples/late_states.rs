@@ -172,3 +172,25 @@ fn a_late_failure_does_not_count_against_a_file_that_has_since_arrived() {
     let after = [Action::AllSites(Condition::Up), Action::Work, again, Action::Work, LATE_FILES];
     breaks_no_rule(Flow::Batch, &[&before[..], &after].concat());
 }
+
+#[test]
+fn a_late_rejection_is_restored_although_its_row_has_left_the_old_log() {
+    let mut world = World::new(Setup { has_archive: false, has_lowest_limits: true, ..world_of(Flow::Program).setup });
+    let checked = Upload { file: 1, sender: Sender::South, path: "check/a_7_x", contents: 1, way: Way::Direct };
+    let hand_in = Action::Partner(PartnerAction::Move { file: 1, to: PATH });
+    let reject = Action::Operator(OperatorAction::One(Verb::Reject, Target::Run(1)));
+    let disable = Action::Operator(OperatorAction::Disable(Sender::North));
+    let before = [Action::Partner(PartnerAction::Upload(checked)), Action::Work, SAVE, hand_in, Action::Work, reject];
+    for action in [&before[..], &[twin(2), RESTORE, disable, LATE_FILES]].concat() {
+        world.act(action);
+    }
+    assert!(world.row_of(1).unwrap().state.is_failure());
+}
+
+#[test]
+fn a_file_whose_rejection_alone_is_restored_does_not_read_as_processed() {
+    let resubmit = Action::Operator(OperatorAction::Resubmit(1));
+    let reject = Action::Operator(OperatorAction::One(Verb::Reject, Target::Run(1)));
+    let first = [twin(1), SAVE, Action::Work, resubmit, Action::Work, PROMOTE, SAVE, LATE_FILES, reject];
+    breaks_no_rule(Flow::Batch, &[&first[..], &[RESTORE, LATE_FILES]].concat());
+}

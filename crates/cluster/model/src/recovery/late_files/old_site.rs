@@ -103,9 +103,8 @@ impl OldSiteState {
     pub fn new(mut state: State, base: Option<State>, promotion: Promotion, is_complete: bool) -> Self {
         // The plan reads only the log, which the row of a waiting or quarantined file may have left.
         let waiting = crate::transfers::waiting_transfers(&state).values();
-        let restored: Vec<_> =
-            waiting.filter(|row| row.is_restored_after(promotion.left_ms)).map(|row| row.id).collect();
-        restored.into_iter().for_each(|id| crate::transfers::return_to_log(&mut state, id));
+        let changed: Vec<_> = waiting.filter(|row| row.is_needed_after(&promotion)).map(|row| row.id).collect();
+        changed.into_iter().for_each(|id| crate::transfers::return_to_log(&mut state, id));
 
         // The reserve may have had an entry that the old site has since replaced.
         let base =
