@@ -115,3 +115,10 @@ fn an_upload_that_the_old_site_has_released_to_its_readers_has_not_failed() {
     let release = Action::Operator(OperatorAction::All(Verb::Release));
     check(Flow::SharedUploads, &[HoursPass(8)], &[twin(2), Work, release], &[twin(3)]);
 }
+
+#[test]
+fn a_deletion_is_restored_without_the_common_state() {
+    let late_files = Action::Recovery(Recovery::LateFiles { has_base: false, is_complete: true });
+    let delete = Action::Partner(PartnerAction::Delete(1));
+    breaks_no_rule(Flow::OneSite, &[twin(1), SAVE, delete, RESTORE, Work, late_files, decide(Verb::DoItAgain)]);
+}

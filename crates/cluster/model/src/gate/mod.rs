@@ -147,6 +147,10 @@ impl Gate {
         self.standings.get(&file).is_some_and(|row| matches!(row.bar, Some(Bar::Rejected | Bar::Replaced { .. })))
     }
 
+    pub(crate) fn is_withdrawn(&self, file: TransferId) -> bool {
+        self.standings.get(&file).is_some_and(|row| row.is_withdrawn)
+    }
+
     /// Whether the records prove that no delivery of the file has begun.
     pub(crate) fn is_unsent(&self, file: TransferId) -> bool {
         self.standings.get(&file).is_some_and(|row| row.is_guarded && !row.has_left)

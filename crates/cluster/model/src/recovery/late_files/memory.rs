@@ -29,6 +29,8 @@ impl Sites<'_> {
             || old.state.transfer(file).is_some_and(|row| old.has_late_record(row))
             || old.state.gate.has_more_deliveries(&self.new.gate, file)
             || self.is_replaced_late(file)
+            // A deletion has no date.
+            || (old.state.gate.is_withdrawn(file) && !self.new.gate.is_withdrawn(file))
     }
 
     /// The withdrawal of a waiting file is dated only by the release of its twin.
