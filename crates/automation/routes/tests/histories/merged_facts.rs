@@ -122,3 +122,11 @@ fn a_deletion_is_restored_without_the_common_state() {
     let delete = Action::Partner(PartnerAction::Delete(1));
     breaks_no_rule(Flow::OneSite, &[twin(1), SAVE, delete, RESTORE, Work, late_files, decide(Verb::DoItAgain)]);
 }
+
+#[test]
+fn an_order_explains_a_delivery_that_a_person_has_already_confirmed() {
+    let again = Action::Operator(OperatorAction::One(Verb::DoItAgain, Target::Delivery(1, Receiver::Warehouse)));
+    let before = [twin(1), RUN_SCHEDULE, SAVE, Site(Receiver::Warehouse, Condition::Down), Work];
+    let after = [PROMOTE, Work, decide(Verb::ItHappened), LATE_FILES, again];
+    breaks_no_rule(Flow::Batch, &[&before[..], &after].concat());
+}

@@ -186,7 +186,8 @@ impl Transfer {
                 latest != Some(new) && retries.count() < RETRY_REASONS_MAX && changes_ledger()
             }
             FactKind::Arrived(new) if new.run == NO_RUN => vouched_arrival(self.facts(), new.id).is_none(),
-            FactKind::Denied(id) if fact.by.is_none() && vouched_arrival(self.facts(), **id).is_some() => true,
+            // A person's answer explains the next arrival, even if late files have settled the question.
+            FactKind::Denied(id) if fact.by.is_some() || vouched_arrival(self.facts(), **id).is_some() => true,
             FactKind::Arrived(new) | FactKind::Doubted(new) => {
                 let of_step = self.facts().iter().filter(|known| match (&known.kind, &fact.kind) {
                     (FactKind::Arrived(one), FactKind::Arrived(_)) | (FactKind::Doubted(one), FactKind::Doubted(_)) => {
