@@ -130,3 +130,12 @@ fn an_order_explains_a_delivery_that_a_person_has_already_confirmed() {
     let after = [PROMOTE, Work, decide(Verb::ItHappened), LATE_FILES, again];
     breaks_no_rule(Flow::Batch, &[&before[..], &after].concat());
 }
+
+#[test]
+fn the_mail_about_a_failure_is_no_delivery_of_an_outdated_file() {
+    let later = Upload { file: 2, sender: Sender::North, path: "in/a_7_x", contents: 2, way: Way::Renamed };
+    let common = [Site(Receiver::Host, Condition::Down), twin(1), Work, Action::Partner(PartnerAction::Upload(later))];
+    let at_old_site = [SAVE, AllSites(Condition::Up), WorkPartly { on: Target::Run(2), moves: 2 }, Work];
+    let at_new_site = [COPIED_DISKS, decide(Verb::DoItAgain), AllSites(Condition::Refusing), Work, LATE_FILES];
+    breaks_no_rule(Flow::Versions, &[&common[..], &at_old_site, &at_new_site].concat());
+}

@@ -204,10 +204,12 @@ impl<'a> Sites<'a> {
             is_outside && has_succeeded && report.started_ms >= self.promoted_ms()
         };
         let is_sent = |name: &KnownName| matches!(name.place, NameScope::Site { sent_ms: Some(ms), .. } if ms >= self.promoted_ms());
-        self.new
-            .transfers
-            .get(&transfer)
-            .is_some_and(|row| row.steps.iter().any(is_delivery) || row.names().iter().any(is_sent))
+        let Some(row) = self.new.transfers.get(&transfer) else { return false };
+        let reports_failure = |mail: &StepReport| {
+            let mut earlier = row.steps.iter().filter(|one| one.step < mail.step && one.attempt <= mail.attempt);
+            mail.kind == "notify" && earlier.any(|one| matches!(one.result, StepResult::Failed { .. }))
+        };
+        row.steps.iter().any(|one| is_delivery(one) && !reports_failure(one)) || row.names().iter().any(is_sent)
     }
 
     fn is_reason_for_holding(&self, text: &str, event: EventId) -> bool {
