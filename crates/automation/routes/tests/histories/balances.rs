@@ -7,9 +7,9 @@ use flotilla_model::reconciliation::{
 use flotilla_model::{DeliveryState, EventRecord, EventState, Feature, Transfer};
 
 use crate::action::{FileNumber, Verb};
-use crate::flows::Receiver;
+use crate::flows::{Flow, Receiver};
 use crate::requests::REQUESTER;
-use crate::rules::Rule;
+use crate::rules::{Cause, Rule};
 use crate::world::{World, receiver_of};
 
 /// The number of periods into which a file's life is cut.
@@ -164,7 +164,11 @@ impl World {
             } else {
                 // A recovery may also have undone a wrong answer.
                 let forgotten = self.ledger.forgotten_arrivals(file, receiver);
-                reported <= arrived + renewed + invented + kept && arrived <= reported + unknown + denied + forgotten
+                // Each site may have released an upload to its readers, who know its name by then.
+                let releases = self.ledger.file(file).causes.iter().filter(|one| **one == Cause::One(Verb::Release));
+                let reopened = if self.setup.flow == Flow::SharedUploads { releases.skip(1).count() } else { 0 };
+                reported <= arrived + renewed + invented + kept + reopened
+                    && arrived <= reported + unknown + denied + forgotten
             };
             agrees && once <= there().count() as u64
         })
