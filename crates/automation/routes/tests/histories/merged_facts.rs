@@ -139,3 +139,24 @@ fn the_mail_about_a_failure_is_no_delivery_of_an_outdated_file() {
     let at_new_site = [COPIED_DISKS, decide(Verb::DoItAgain), AllSites(Condition::Refusing), Work, LATE_FILES];
     breaks_no_rule(Flow::Versions, &[&common[..], &at_old_site, &at_new_site].concat());
 }
+
+#[test]
+fn a_file_that_only_the_new_run_has_selected_is_skipped_if_it_was_overwritten() {
+    let correction = Upload { file: 2, sender: Sender::North, path: "in/a_7_x", contents: 2, way: Way::Direct };
+    let at_new_site =
+        [WorkPartly { on: Target::Run(1), moves: 5 }, Work, Action::Partner(PartnerAction::Upload(correction))];
+    check(Flow::Batch, &[RUN_SCHEDULE, twin(1)], &[Work], &at_new_site);
+}
+
+#[test]
+fn a_repetition_that_the_old_site_has_rejected_is_not_missing() {
+    let common = [twin(1), Work, Action::Operator(OperatorAction::Resubmit(1)), Work];
+    check(Flow::OneSite, &common, &[decide(Verb::Reject)], &[decide(Verb::Release)]);
+}
+
+#[test]
+fn a_file_in_doubt_shows_that_it_was_continued() {
+    let late_files = Action::Recovery(Recovery::LateFiles { has_base: true, is_complete: false });
+    let append = Action::Partner(PartnerAction::Append { file: 2, to: 1 });
+    breaks_no_rule(Flow::Batch, &[twin(1), SAVE, Work, RESTORE, late_files, append, twin(3)]);
+}

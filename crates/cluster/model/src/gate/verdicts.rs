@@ -223,7 +223,7 @@ pub(super) fn mark_if_awaited(
     let is_awaited = |(path, file): &&(FilePath, &FileRecord)| {
         let runs = || state.queue.events_of_contents(file.blob).filter(|event| event.account == *account);
         let is_guarded = state.gate.is_unsent(file.transfer)
-            || (*mark == Undelivered::Gone && is_in_doubt(state, file.transfer))
+            || (matches!(mark, Undelivered::Gone | Undelivered::ContinuedBy(_)) && is_in_doubt(state, file.transfer))
             || runs().any(|event| event.route.has_guard());
         is_guarded
             && !state.gate.has_records(file.transfer)

@@ -247,6 +247,11 @@ pub(crate) fn note_takeover(state: &mut State, file: TransferId, run: EventId) {
     end(state, vec![file], Affected::Run(run), ClosureKind::Void, "");
 }
 
+/// Records that `run` ends without these files, which no later run can find.
+pub(crate) fn note_lost_selections(state: &mut State, run: EventId, files: Vec<TransferId>) {
+    end(state, files, Affected::RunAndWaiting(run), ClosureKind::Deleted, DELETED);
+}
+
 /// Records the marks that end a file's wait.
 pub(crate) fn note_mark(state: &mut State, file: TransferId, change: &MarkChange) {
     let files = vec![file];

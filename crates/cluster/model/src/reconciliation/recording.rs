@@ -291,9 +291,14 @@ impl Transfer {
         dated.filter(|fact| !own.contains(fact)).collect()
     }
 
-    /// Whether the file is open here, and the old site knows of another arrival. The answer "it happened" leaves no other trace.
-    pub(crate) fn lacks_late_arrival(&self, old: &Self, left_ms: u64) -> bool {
-        self.is_owed() && self.late_facts(old, left_ms).iter().any(|fact| matches!(fact.kind, FactKind::Arrived(_)))
+    /// Whether the file is open here, and the old site knows of another arrival or of a person's refusal. The answer "it happened" and the
+    /// rejection of a repetition leave no other trace.
+    pub(crate) fn lacks_late_end(&self, old: &Self, left_ms: u64) -> bool {
+        let is_end = |fact: &Fact| match fact.kind {
+            FactKind::Ended(_) => fact.by.is_some(),
+            _ => matches!(fact.kind, FactKind::Arrived(_)),
+        };
+        self.is_owed() && self.late_facts(old, left_ms).iter().any(is_end)
     }
 
     pub(crate) fn add_late_facts(&mut self, old: &Self, left_ms: u64) {

@@ -12,9 +12,10 @@ use crate::interned::Shared;
 use crate::named::decode;
 use crate::outcome::Rejection;
 use crate::parameters::end_of_skipped_ids;
-use crate::queue::{self, EventEnd, EventHeader, EventKind, EventRecord, EventState, Subject};
+use crate::queue::{self, EventEnd, EventHeader, EventKind, EventRecord, EventState, FileSubject, Subject};
 use crate::routes::{self, ActionKind, Route, Step};
 use crate::state::State;
+use crate::transfers::{MarkChange, Undelivered};
 use crate::{AccountName, Feature, NoSuchEvent, WrongEventState, runs};
 
 /// The state of a restored run until all its files are in place.
@@ -241,6 +242,32 @@ pub(super) fn end_late_run(
         crate::gate::note_unseen_run(state, &event);
     }
     crate::transfers::spare_finished_elsewhere(state, &event, spared);
+    let is_completed = end == EventEnd::Completed && state.formats().has(crate::Feature::BalancedDays);
+    let lost = if is_completed { lost_selections(state, &event) } else { Vec::new() };
+    crate::reconciliation::note_lost_selections(state, id, lost.clone());
+    let was_held = state.runs.hold(id).is_some();
     runs::finish_event_sparing(state, id, end, failure, spared);
+    for file in lost {
+        crate::transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));
+    }
+    // The old site has skipped the upload, but it may have a name in a shared folder here.
+    let is_skipped = |own: &FileSubject| state.transfer(own.transfer).is_some_and(|row| row.undelivered().is_some());
+    if is_completed && was_held && event.file().is_some_and(is_skipped) {
+        crate::gate::note_cancellation(state, &event);
+    }
     Ok(())
+}
+
+/// The guarded files that only this site's run of a schedule has selected, and that have since lost their names.
+fn lost_selections(state: &State, event: &EventRecord) -> Vec<crate::TransferId> {
+    if event.file().is_some() || event.delivery().is_some() {
+        return Vec::new();
+    }
+    let unnamed = state.runs.work_files(event).into_iter().filter(|one| runs::record_of(state, one).is_none());
+    let is_lost = |file: &crate::TransferId| {
+        state.recovery.late.restored.contains(&LateKey::Standing(*file))
+            && state.gate.is_unsent(*file)
+            && state.transfer(*file).is_some_and(|row| row.undelivered().is_none() && row.continued_by().is_none())
+    };
+    unnamed.map(|one| one.file.transfer).filter(is_lost).collect()
 }

@@ -1,8 +1,8 @@
 //! Second names and second copies in shared folders.
 
-use super::{SAVE, breaks_no_rule, twin};
-use crate::action::{Action, OperatorAction, PartnerAction, Recovery, Target, Verb, Waiver, WayBack};
-use crate::flows::Flow;
+use super::{LATE_FILES, RESTORE, SAVE, breaks_no_rule, twin};
+use crate::action::{Action, OperatorAction, PartnerAction, Recovery, Target, Upload, Verb, Waiver, Way, WayBack};
+use crate::flows::{Flow, Sender};
 
 const RELEASE: Action = Action::Operator(OperatorAction::One(Verb::Release, Target::Run(1)));
 
@@ -22,4 +22,15 @@ fn a_day_balances_if_both_sites_have_released_a_repetition() {
     let before = [twin(1), Action::Work, resubmit, Action::Work, RELEASE, SAVE, Action::Work];
     let after = [promote, Action::WorkPartly { on: Target::Run(1), moves: 3 }, RELEASE, Action::Work, late_files];
     breaks_no_rule(Flow::SharedCopies, &[&before[..], &after].concat());
+}
+
+#[test]
+fn a_held_upload_stays_unreadable_if_late_files_end_its_run() {
+    let checked = Upload { file: 1, sender: Sender::North, path: "check/a_7_x", contents: 1, way: Way::Direct };
+    let copy = Action::Partner(PartnerAction::Copy { file: 1, to: "in/a_7_x" });
+    let release = Action::Operator(OperatorAction::One(Verb::Release, Target::Run(2)));
+    let second_name = Action::Partner(PartnerAction::Move { file: 1, to: "in/b_7_x" });
+    let before = [Action::Partner(PartnerAction::Upload(checked)), Action::Work, copy, twin(2), SAVE, Action::Work];
+    let after = [RESTORE, Action::Work, release, second_name, LATE_FILES];
+    breaks_no_rule(Flow::SharedUploads, &[&before[..], &after].concat());
 }

@@ -48,7 +48,7 @@ impl Planner<'_> {
                 if self.is_completed_late(old_row) {
                     row.drop_settled_failures(old_row, left_ms);
                 }
-                if row == *new_row && !row.lacks_late_arrival(old_row, left_ms) {
+                if row == *new_row && !row.lacks_late_end(old_row, left_ms) {
                     return Ok(None);
                 }
                 row.add_late_facts(old_row, left_ms);
