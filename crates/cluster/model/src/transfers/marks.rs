@@ -71,6 +71,7 @@ impl MarkChange {
         let Some(row) = state.transfers.get(&id) else { return };
         let lacks_route = matches!(row.mark(), Some(Undelivered::NoRoute { .. } | Undelivered::AwaitsRun { .. }));
         let is_temporary = row.marked_as() == Some(UndeliveredKind::TemporaryName);
+        let is_gone = matches!(row.mark(), Some(Undelivered::Gone | Undelivered::GoneInDoubt));
         match self {
             Self::Set(mark) => state.transfers.mark_transfer(id, Some(mark)),
             Self::Selected(event) if row.waits_for(event) => {
@@ -80,6 +81,8 @@ impl MarkChange {
                     tracking::track(state, id, TransferChange::leading_to(shown));
                 }
             }
+            // Checks alone do not bring the file back to its schedule.
+            Self::NewSteps { steps, .. } if steps.is_empty() && is_gone => {}
             Self::NewSteps { mut owed, steps, only_scans } if !(lacks_route && only_scans) => {
                 if let Some(Undelivered::DeliverySkipped(earlier)) = row.mark() {
                     owed.extend(earlier.iter().cloned());

@@ -6,6 +6,8 @@ use super::{PATH, SAVE, breaks_no_rule, send, twin, twin_with_other_name, world_
 use crate::action::{Action, Condition, OperatorAction, PartnerAction, Recovery, Target, Verb, WayBack};
 use crate::flows::{Flow, Receiver, Sender};
 use crate::rules::Rule;
+use crate::setup::Setup;
+use crate::world::World;
 
 #[test]
 fn the_files_of_two_ordinary_days_arrive_once() {
@@ -153,4 +155,15 @@ fn a_file_that_is_cancelled_before_its_guard_and_deleted_needs_a_release() {
     for deletion in [PartnerAction::Delete(1), PartnerAction::DeleteFolder(Sender::North)] {
         breaks_no_rule(Flow::TwoSites, &[twin(1), cancel, Action::Partner(deletion), resubmit]);
     }
+}
+
+#[test]
+fn a_retry_with_the_current_route_does_not_hide_that_the_file_was_deleted() {
+    let mut world = World::new(Setup { has_lowest_limits: true, ..world_of(Flow::Batch).setup });
+    let delete = Action::Partner(PartnerAction::Delete(1));
+    let begin = Action::WorkPartly { on: Target::Run(1), moves: 2 };
+    let retry = Action::Operator(OperatorAction::All(Verb::RetryWithCurrentRoute));
+    [twin(1), delete, begin, Action::NodeDies, retry].into_iter().for_each(|action| world.act(action));
+    world.finish();
+    assert_eq!(world.ledger.violations, []);
 }
