@@ -75,6 +75,8 @@ pub struct OpenImportView {
 /// The partner's Unix user at the old server. An import leaves out the entries that this user may not read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct OldUserView {
+    /// The name of the account, which stands in for an empty list.
+    pub account: String,
     /// The user's name and number.
     pub names: Vec<String>,
     /// The names and numbers of the user's groups.

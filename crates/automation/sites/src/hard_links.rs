@@ -15,6 +15,8 @@ const FOLDER: u32 = 0o040_000;
 pub struct OldUser {
     pub names: Vec<String>,
     pub groups: Vec<String>,
+    /// The names are only a guess.
+    pub is_assumed: bool,
     /// The partner's top folder.
     pub home: String,
     /// `Access.trustOldServers`: an entry is left out only if it cannot be the partner's.
@@ -47,9 +49,21 @@ fn lets_read(mode: u32, class: UserClass) -> bool {
 }
 
 impl OldUser {
-    /// Adds the owner of the partner's top folder, unless that is root, as in a chroot.
+    /// An empty list stands for the account's name.
+    pub fn new(account: &str, names: Vec<String>, groups: Vec<String>) -> Self {
+        let or_account = |list: Vec<String>| if list.is_empty() { vec![account.to_owned()] } else { list };
+        Self { is_assumed: names.is_empty(), names: or_account(names), groups: or_account(groups), ..Self::default() }
+    }
+
+    /// Adds the owner of the partner's top folder to assumed names, unless that is root, as in a chroot, or the partner may be
+    /// another user of the folder.
     pub fn with_owner_of(mut self, home: Option<&FileOwnership>) -> Self {
-        if let Some(home) = home.filter(|home| !is_root(&home.owner)) {
+        let is_partners = |home: &&FileOwnership| {
+            let has_own_group = home.group == home.owner;
+            !is_root(&home.owner)
+                && (has_own_group || (home.mode & NON_OWNERS_WRITE == 0 && !self.groups.contains(&home.group)))
+        };
+        if let Some(home) = home.filter(|_| self.is_assumed).filter(is_partners) {
             self.names.push(home.owner.clone());
             self.groups.extend((home.group == home.owner).then(|| home.group.clone()));
         }
@@ -85,6 +99,10 @@ impl FileOwnership {
         Some(Box::new(Self { owner, group, mode, is_hard_link }))
     }
 
+    pub(crate) fn belongs_to_root(&self) -> bool {
+        is_root(&self.owner) && is_root(&self.group)
+    }
+
     fn admits_only_root(&self) -> bool {
         is_root(&self.owner)
             && (self.mode & OTHERS_RIGHTS) == 0
@@ -109,11 +127,9 @@ impl FileOwnership {
         lets_read(self.mode, UserClass::Others) || (has_same_users && lets_read(self.mode, UserClass::Group))
     }
 
-    /// Whether no user who could have made this entry is the partner. A server with virtual users may run as root and own everything.
+    /// Whether no user who could have made this entry is the partner.
     fn is_foreign_in(&self, folder: Option<&Self>) -> bool {
-        let Some(folder) = folder.filter(|folder| !is_root(&folder.owner) || !is_root(&folder.group)) else {
-            return false;
-        };
+        let Some(folder) = folder else { return self.admits_only_root() };
         let has_other_owner =
             self.owner != folder.owner && !is_root(&folder.owner) && (folder.mode & NON_OWNERS_WRITE) == 0;
         (has_other_owner && (self.mode & (GROUP_RIGHTS | OTHERS_RIGHTS)) == 0)
@@ -166,7 +182,7 @@ mod tests {
 
     fn ann(trusts_server: bool) -> OldUser {
         let groups = vec!["ann".to_owned(), "sftp".to_owned()];
-        OldUser { names: vec!["ann".to_owned()], groups, home: String::new(), trusts_server }
+        OldUser { trusts_server, ..OldUser::new("ann", Vec::new(), groups) }
     }
 
     fn listed(start: &str, name: &str) -> Option<Box<FileOwnership>> {
@@ -186,6 +202,7 @@ mod tests {
             ("-rw--w--w- 1 root root", "drwxr-xr-x 2 root root", true, false),
             ("-rw----r-- 1 root sftp", "drwxr-xr-x 2 root root", true, false),
             ("drwxr-xr-T 2 0 0", "drwxr-xr-x 2 0 0", true, false),
+            ("-rw------- 1 root root", "drwxr-xr-x 2 root root", true, true),
             ("-rw-r----- 1 erp sftp", "drwx------ 2 ann ann", false, false),
             ("-rw-r----- 1 erp pay", "drwxr-x--- 2 root pay", false, false),
             ("-rw------- 1 ann ann", "drwxrwx--- 2 erp ann", false, false),
@@ -200,11 +217,19 @@ mod tests {
     }
 
     #[test]
-    fn the_owner_of_the_home_is_the_partner_unless_it_is_root() {
-        for (id, is_private) in [(1000, false), (0, true)] {
-            let home = FileOwnership::new(id, id, FOLDER | 0o755);
-            let user = ann(false).with_owner_of(Some(&home));
-            assert_eq!(FileOwnership::new(id, id, 0o600).privacy_problem(&user, Some(&home)).is_some(), is_private);
+    fn the_owner_of_the_home_is_the_partner_unless_the_partner_may_be_another_user() {
+        let named = OldUser::new("ann", vec!["ann".to_owned()], Vec::new());
+        for (home, entry, user, is_private) in [
+            ("drwxr-xr-x 2 1000 1000", "-rw------- 1 1000 1000", ann(false), false),
+            ("drwxr-xr-x 2 1000 1000", "-rw------- 1 1000 1000", named, true),
+            ("drwxr-xr-x 2 root root", "-rw------- 1 root root", ann(false), true),
+            ("drwxrwx--- 2 erp pay", "-rw------- 1 erp erp", ann(false), true),
+            ("drwxr-x--- 2 erp sftp", "-rw------- 1 erp erp", ann(false), true),
+        ] {
+            let folder = listed(home, ".");
+            let problem =
+                listed(entry, "a").unwrap().privacy_problem(&user.with_owner_of(folder.as_deref()), folder.as_deref());
+            assert_eq!(problem.is_some(), is_private, "{entry} in {home}");
         }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::error::{Result, SiteError, found};
 use crate::protocol::FolderEntries;
-use crate::{OldUser, Session};
+use crate::{FileOwnership, OldUser, Session};
 
 impl FolderEntries {
     /// The symbolic links, and the hard links to files that the folder's users cannot read.
@@ -76,7 +76,9 @@ impl Session {
         let user = OldUser::clone(&self.old_user).with_owner_of(entries.ownerships.get(".").filter(|_| is_home));
         // The server applies the partner's rights to the partner's own login.
         let is_own_login = self.settings().user.as_ref().is_some_and(|login| self.old_user.names.contains(login));
-        entries.leave_out_foreign((!is_own_login).then_some(&user));
+        // A server with virtual users may run as root and own everything.
+        let is_exempt = user.trusts_server && entries.ownerships.get(".").is_none_or(FileOwnership::belongs_to_root);
+        entries.leave_out_foreign((!is_own_login && !is_exempt).then_some(&user));
         Ok(entries)
     }
 

@@ -53,7 +53,7 @@ def move(host):
     for account, row in accounts.items():
         home = host.at(row.get("variables", ["/none"])[0].removeprefix("old_home="))
         if row.get("is_enabled", True) and home.is_dir():
-            flotilla("file", "import", home, "--account", account, "--config", CONFIG)
+            flotilla("file", "import", home, "--account", account, "--config", CONFIG, codes=(0, 5))
     return report
 
 

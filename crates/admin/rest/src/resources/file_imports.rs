@@ -172,6 +172,7 @@ fn skipped_names(state: &State, account: &AccountName) -> Vec<String> {
 
 fn old_user(state: &State, account: &AccountName) -> OldUserView {
     OldUserView {
+        account: account.to_string(),
         names: old_names_of(state, account, OLD_USER),
         groups: old_names_of(state, account, OLD_GROUPS),
         trusts_server: trusts_old_servers(state),

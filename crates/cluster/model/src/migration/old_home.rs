@@ -1,9 +1,7 @@
 //! The cluster's user at the old server can reach all homes, so the choice of an account's old home gives access to contents.
 
 use crate::partners::AccountSettings;
-use crate::{
-    AccountName, Command, EncodedCommand, PutAccount, PutPartnerGroup, StageAccounts, StageBatch, State, StoredSetting,
-};
+use crate::{AccountName, Command, EncodedCommand, PutAccount, StageAccounts, StageBatch, State, StoredSetting};
 
 /// The variable with the path of an account's folder on the server that it comes from.
 pub const OLD_HOME: &str = "old_home";
@@ -21,43 +19,34 @@ pub fn trusts_old_servers(state: &State) -> bool {
     state.parameters.effective(TRUST_OLD_SERVERS, None).is_none_or(|row| row.value != "false")
 }
 
-fn value_in<'a>(entries: &'a [String], variable: &str) -> Option<&'a str> {
-    entries.iter().find_map(|entry| entry.strip_prefix(variable)?.strip_prefix('='))
-}
-
-fn own_value<'a>(settings: &'a [StoredSetting], variable: &str) -> Option<&'a str> {
-    value_in(AccountSettings::own(settings).variables(), variable)
+fn value_of<'a>(settings: &'a [StoredSetting], variable: &str) -> Option<&'a str> {
+    AccountSettings::own(settings).variables().iter().find_map(|entry| entry.strip_prefix(variable)?.strip_prefix('='))
 }
 
 pub fn old_home_of<'a>(state: &'a State, account: &AccountName) -> Option<&'a str> {
-    own_value(&state.partners.login_row(account)?.settings, OLD_HOME)
+    value_of(&state.partners.login_row(account)?.settings, OLD_HOME)
 }
 
-/// The words of [`OLD_USER`] or [`OLD_GROUPS`]. Without that variable, the Unix name is the account's.
+/// The words of [`OLD_USER`] or [`OLD_GROUPS`].
 pub fn old_names_of(state: &State, account: &AccountName, variable: &str) -> Vec<String> {
-    let settings = state.settings_of(account);
-    let value = value_in(settings.variables(), variable);
-    value.unwrap_or(account.as_str()).split_whitespace().map(str::to_owned).collect()
+    let value = state.partners.login_row(account).and_then(|row| value_of(&row.settings, variable));
+    value.unwrap_or_default().split_whitespace().map(str::to_owned).collect()
 }
 
-fn sets_any(variables: &[&str], new: &[StoredSetting], stored: Option<&Vec<StoredSetting>>) -> bool {
+fn changes_old_home(new: &[StoredSetting], stored: Option<&Vec<StoredSetting>>) -> bool {
     let stored = stored.map_or(&[][..], Vec::as_slice);
-    variables.iter().any(|name| own_value(new, name).is_some_and(|value| Some(value) != own_value(stored, name)))
+    let is_new = |name: &str| value_of(new, name).is_some_and(|value| Some(value) != value_of(stored, name));
+    [OLD_HOME, OLD_USER, OLD_GROUPS].into_iter().any(is_new)
 }
 
 /// Whether the command, or the part of a batch or an import, gives an account a new home or user at the old server.
 pub(crate) fn chooses_old_home(state: &State, command: &Command) -> bool {
-    const OF_ACCOUNTS: &[&str] = &[OLD_HOME, OLD_USER, OLD_GROUPS];
     match command {
         Command::Partners(PutAccount(put)) => {
-            sets_any(OF_ACCOUNTS, &put.settings, state.partners.login_row(&put.name).map(|row| &row.settings))
-        }
-        Command::Partners(PutPartnerGroup(put)) => {
-            let stored = state.partners.groups().get(&put.name).map(|row| &row.settings);
-            sets_any(&[OLD_USER, OLD_GROUPS], &put.settings, stored)
+            changes_old_home(&put.settings, state.partners.login_row(&put.name).map(|row| &row.settings))
         }
         Command::Partners(StageAccounts { accounts, .. }) => {
-            accounts.iter().any(|new| sets_any(OF_ACCOUNTS, &new.settings, None))
+            accounts.iter().any(|new| changes_old_home(&new.settings, None))
         }
         Command::Configuration(StageBatch { commands, .. }) => {
             commands.iter().filter_map(EncodedCommand::decode).any(|command| chooses_old_home(state, &command))

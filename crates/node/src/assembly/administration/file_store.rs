@@ -145,8 +145,9 @@ impl FileStore for AdministratorsFiles {
         home: &'a str,
     ) -> BoxFuture<'a, Result<SourceListing, ApiError>> {
         Box::pin(async move {
-            let flotilla_api::OldUserView { names, groups, trusts_server } = user.clone();
-            let user = flotilla_sites::OldUser { names, groups, home: home.to_owned(), trusts_server };
+            let flotilla_api::OldUserView { account, names, groups, trusts_server } = user.clone();
+            let user = flotilla_sites::OldUser::new(&account, names, groups);
+            let user = flotilla_sites::OldUser { home: home.to_owned(), trusts_server, ..user };
             let session = self.session(site).await?.on_behalf_of(user);
             let listing = session.one_level(folder).await.map_err(|error| at_site(site, error))?;
             let left_out = listing

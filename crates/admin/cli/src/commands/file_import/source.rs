@@ -182,12 +182,11 @@ fn ids_of(names: &[String], table: &str) -> Vec<String> {
 
 /// A local folder shows only numbers. A cluster of release 0.10 trusts the old server.
 fn local_user(view: Option<&OldUserView>, root: &Path) -> OldUser {
-    let user = OldUser {
-        names: view.map_or_else(Vec::new, |view| ids_of(&view.names, "/etc/passwd")),
-        groups: view.map_or_else(Vec::new, |view| ids_of(&view.groups, "/etc/group")),
-        home: String::new(),
-        trusts_server: view.is_none_or(|view| view.trusts_server),
-    };
+    let Some(view) = view else { return OldUser { trusts_server: true, ..OldUser::default() } };
+    let named = OldUser::new(&view.account, view.names.clone(), view.groups.clone());
+    let names = ids_of(&named.names, "/etc/passwd");
+    let groups = ids_of(&named.groups, "/etc/group");
+    let user = OldUser { names, groups, trusts_server: view.trusts_server, ..named };
     user.with_owner_of(root.metadata().ok().as_ref().map(ownership).as_ref())
 }
 

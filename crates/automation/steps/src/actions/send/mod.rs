@@ -109,12 +109,10 @@ impl StepRun<'_> {
             ));
         }
         let home = home.unwrap_or_default();
-        let user = flotilla_sites::OldUser {
-            names: old_names_of(&state, &event.account, OLD_USER),
-            groups: old_names_of(&state, &event.account, OLD_GROUPS),
-            home: home.to_owned(),
-            trusts_server: is_trusted,
-        };
+        let names = old_names_of(&state, &event.account, OLD_USER);
+        let groups = old_names_of(&state, &event.account, OLD_GROUPS);
+        let user = flotilla_sites::OldUser::new(event.account.as_str(), names, groups);
+        let user = flotilla_sites::OldUser { home: home.to_owned(), trusts_server: is_trusted, ..user };
         Ok(session.refusing_links(home).on_behalf_of(user))
     }
 
