@@ -31,11 +31,6 @@ pub(crate) fn is_figure(text: &str) -> bool {
         && digits.chars().all(|one| one.is_ascii_digit() || ".,' ".contains(one))
 }
 
-pub(crate) fn has_cents(text: &str) -> bool {
-    let is_split = |(whole, cents): (&str, &str)| cents.len() == 2 && !whole.contains('.');
-    is_figure(text) && text.rsplit_once(['.', ',']).is_some_and(is_split)
-}
-
 impl ShiftSearch {
     pub(crate) fn new(wanted: &[Wanted], sources: &[RowSource], is_lenient: bool) -> Self {
         let sums = wanted.iter().zip(sources).filter(|(one, _)| one.function == Function::Sum);

@@ -2,7 +2,7 @@
 //! shows that a delimiter within a field has moved an amount to the right.
 
 use crate::csv::texts_of;
-use crate::csv_shifts::{has_cents, is_figure};
+use crate::csv_shifts::is_figure;
 use crate::remarks::{RowRemark, RowRemarks};
 use crate::rows::{Row, RowSource};
 use crate::{ReadError, ReadPosition, ReadProblem};
@@ -35,10 +35,8 @@ impl WidthSearch {
         let texts = texts_of(row);
         self.columns_min = Some(self.columns_min.map_or(texts.len(), |least| least.min(texts.len())));
 
-        let has_decimals = texts.get(column).is_some_and(|amount| amount.contains(['.', ',']));
-        let may_be_amount = if has_decimals { has_cents } else { is_figure };
         let mut shifts = 1..texts.len().saturating_sub(column);
-        keep_wider(&mut self.suspect, row, shifts.find(|shift| may_be_amount(&texts[column + shift])));
+        keep_wider(&mut self.suspect, row, shifts.find(|shift| is_figure(&texts[column + shift])));
     }
 
     /// A shift may also have moved the field that the sum's condition tests.

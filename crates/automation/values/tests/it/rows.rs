@@ -132,6 +132,7 @@ fn an_entry_that_is_wider_than_others_fails_if_its_amount_looks_shifted() {
         ("a=sum(3[2=D])", "Ann,D,10.00\nAcme, Inc,D,5000.00\n", 2),
         ("a=sum(b)", "a,b,c,d\nAnn,10.00,rent\nBob,5,000.00,fuel\n", 3),
         ("a=sum(2)", "Ann,10,rent\nBob,5,000,fuel\n", 2),
+        ("a=sum(3)", "Ann,1.25,10\nAcme, Inc,1.25,5000\n", 2),
     ] {
         check(CSV, "", values, file, &format!("! line {line}: the row has more columns than other entries"));
 
