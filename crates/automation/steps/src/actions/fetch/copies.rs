@@ -78,7 +78,10 @@ fn sign_of_path(former: Option<&str>, path: &str, fate: RemoteFate, is_recursive
     let is_same_folder = folder(former) == folder(path);
     let is_namesake = former.rsplit('/').next() == path.rsplit('/').next();
     let is_new = differ_by_date(former, path) || (is_removed && is_same_folder && !is_namesake);
-    (!is_new).then_some(CopySign::Likely)
+    // Reports without entries are equal, and may be numbered.
+    let letters = |path: &str| path.replace(|letter: char| letter.is_ascii_digit(), "");
+    let is_numbered = is_same_folder && !is_namesake && letters(former) == letters(path);
+    (!is_new).then_some(if is_numbered { CopySign::Possible } else { CopySign::Likely })
 }
 
 impl Fetching<'_> {
@@ -229,6 +232,7 @@ mod tests {
             (Some("pay.csv"), "pay.csv.done", Missing, false, likely),
             (Some("pay.csv"), "bin/R81.csv", Deleted, true, likely),
             (Some("pay1.csv"), "pay2.csv", Deleted, true, None),
+            (Some("report9.csv"), "report10.csv", Missing, false, Some(CopySign::Possible)),
             (Some("pay.csv"), "other.csv", Deleted, false, None),
             (Some("20270103/r-20270103.csv"), "20270104/r-20270104.csv", Missing, true, None),
             (None, "old/pay.csv", Missing, true, likely),
