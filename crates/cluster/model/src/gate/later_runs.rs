@@ -104,6 +104,8 @@ pub(super) fn doubles_shared_copy(
         has_entered_share(state, file.transfer)
     };
     let upload = state.transfer(file.transfer).filter(|row| row.account == *account);
+    let sender = state.gate.standings.get(&file.transfer).and_then(|row| row.sender.as_ref());
+    let is_sender = state.transfer(file.transfer).map(|row| &row.account).or(sender) == Some(account);
     let runs = || state.queue.events_of_contents(file.blob).filter(|run| run.account == *account);
     let is_payment = state.gate.is_guarded(file.transfer) || runs().any(|run| run.route.has_guard());
     let later_names = upload.into_iter().flat_map(|row| row.names()).map(|name| &name.path);
@@ -111,7 +113,7 @@ pub(super) fn doubles_shared_copy(
         later_names.chain(upload.map(|row| &row.path)).chain(runs().filter_map(|run| Some(&run.file()?.path)));
     let lies_there =
         is_payment && names.any(|path| is_in_share(path) && runs::is_in_folder(state, account, path, file.blob));
-    (has_entered && upload.is_some())
+    (has_entered && is_sender)
         || lies_there
         || state.queue.events_of_contents(file.blob).any(will_share)
         || (awaited_sharing(state, account, file.transfer, std::slice::from_ref(from), None).is_some()
