@@ -231,7 +231,14 @@ impl Recorder {
         }
     }
 
-    /// Writes all pending rows now.
+    /// Starts to write the pending rows, without gathering more.
+    pub(crate) fn write_now(self: &Arc<Self>) {
+        let recorder = Arc::clone(self);
+        // The task ends when the rows are written or put back.
+        self.runtime.spawn(async move { recorder.write().await });
+    }
+
+    /// Writes all pending rows, before shutdown.
     pub async fn flush(&self) {
         tokio::join!(self.refusals.flush(), self.write());
     }

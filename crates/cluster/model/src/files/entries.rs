@@ -304,6 +304,9 @@ fn put_folder(state: &mut State, relocation: &Relocation<'_>, old: &OwnedPath<'_
             route_later(state, file.transfer, account, &from, &to);
         }
         let routing = Routing::in_moved_folder(state, way, account, &from, &to, file);
+        if way == WayIn::Rename && routing.route().is_none() {
+            crate::gate::note_filing(state, account, &from, &to, file);
+        }
         note_new_name(state, account, &from, &to, file, &routing);
         if old.owner != new.owner || !matches!(routing, Routing::None) {
             state.contents.refer_to(file.blob);

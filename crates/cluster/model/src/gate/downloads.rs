@@ -27,7 +27,7 @@ pub(super) fn note_taken(state: &mut State, owner: &AccountName, file: &FileReco
     outcomes::note_download_by_owner(state, owner, file.transfer);
 }
 
-/// Call this before a partner's rename of a file.
+/// Follows a partner's rename of a file, or of its folder.
 pub(crate) fn note_filing(state: &mut State, account: &AccountName, from: &FilePath, to: &FilePath, file: &FileRecord) {
     if is_taken_by_download(state, account, from, file) && !awaits_owner(state, account, to, file.transfer) {
         note_taken(state, account, file);
@@ -45,12 +45,13 @@ pub(crate) fn is_read_back(state: &State, account: &AccountName, path: &str) -> 
         && FilePath::parse(path).is_ok_and(|path| state.file(account, &path).is_some_and(is_own_upload))
 }
 
-/// Whether a download that is not on record yet would change the effect of removing this entry.
-pub fn depends_on_download(state: &State, account: &AccountName, path: &FilePath) -> bool {
+/// Whether a download that is not on record yet would change the effect of removing this entry, or of renaming it `to` another path.
+pub fn depends_on_download(state: &State, account: &AccountName, path: &FilePath, to: Option<&FilePath>) -> bool {
     let is_undecided = |file: &FileRecord| file.fetched_ms.is_none() && is_ready_for_owner(state, account, path, file);
     let Some(entry) = state.entry(account, path.as_str()).filter(|_| shares_folder(state, account)) else {
         return false;
     };
     let mut below = entry.folder().into_iter().flat_map(|folder| Walk::of(folder).files()).take(state.limits.run_files);
-    entry.file().is_some_and(is_undecided) || below.any(|(_, file)| is_undecided(file))
+    let stays = |file: &FileRecord| to.is_some_and(|to| awaits_owner(state, account, to, file.transfer));
+    entry.file().is_some_and(|file| is_undecided(file) && !stays(file)) || below.any(|(_, file)| is_undecided(file))
 }

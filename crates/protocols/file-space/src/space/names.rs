@@ -34,7 +34,7 @@ impl Permit {
     /// With `expected`, only a file with these contents is removed.
     pub async fn remove_file(&self, expected: Option<Sha256>) -> Result<(), Problem> {
         let Operation::Remove(path) = self.operation() else { return Err(self.misused("remove a file")) };
-        self.wait_for_download_records(path).await;
+        self.wait_for_download_records(path, None).await;
         let command = Command::Files(RemoveFile { account: self.account().clone(), path: path.clone(), expected });
         self.propose(command, Repeat::Never).await?;
         self.record(ActivityKind::Delete, None);
@@ -45,7 +45,7 @@ impl Permit {
         let (Operation::Remove(path), Some(_)) = (self.operation(), self.entry()?.folder()) else {
             return Err(self.misused("remove a folder"));
         };
-        self.wait_for_download_records(path).await;
+        self.wait_for_download_records(path, None).await;
         let account = self.account().clone();
         let path = path.clone();
         self.propose(Command::Files(RemoveFolder { account, path, with_contents, now_ms: now_ms() }), Repeat::Never)
@@ -99,7 +99,7 @@ impl Permit {
                 )
             }
             _ => {
-                self.wait_for_download_records(&from).await;
+                self.wait_for_download_records(&from, Some(&to)).await;
                 let rename = MoveEntry { account, from, to, replaces, now_ms, expected, source_sha256 };
                 (ActivityKind::Rename, Command::Files(MoveEntry(rename)))
             }
@@ -153,14 +153,14 @@ impl Permit {
     }
 
     /// Downloads are recorded late, and possibly by another node. Their records decide whether a member's file counts as delivered.
-    async fn wait_for_download_records(&self, path: &FilePath) {
+    async fn wait_for_download_records(&self, path: &FilePath, to: Option<&FilePath>) {
         let partners = &self.caller().partners;
-        let is_undecided = || gate::depends_on_download(&partners.state(), self.account(), path);
+        let is_undecided = || gate::depends_on_download(&partners.state(), self.account(), path, to);
         if !is_undecided() {
             return;
         }
         let deadline = Instant::now() + DOWNLOAD_RECORD_PATIENCE;
-        partners.activity.flush().await;
+        partners.activity.write_now();
         while is_undecided() && Instant::now() < deadline {
             sleep(DOWNLOAD_RECORD_CHECK_INTERVAL).await;
         }

@@ -187,10 +187,15 @@ fn download(account: &str, file: &str) -> Command {
 fn a_checked_upload_is_delivered_if_the_owner_downloads_it_and_clears_it_away() {
     let state = checked_for_owner("out/in", "payments/in/x");
     let folder = RemoveFolder { account: name("a"), path: path("out/in"), with_contents: true, now_ms: CREATED_MS };
-    for clearing in [remove("a", "out/in/x"), Command::Files(folder), relocate("a", "out/in/x", "done/x")] {
+    for clearing in [
+        remove("a", "out/in/x"),
+        Command::Files(folder),
+        relocate("a", "out/in/x", "done/x"),
+        relocate("a", "out/in", "done"),
+    ] {
         let mut state = state.clone();
         let depends =
-            |state: &State| ["out/in", "out/in/x"].map(|one| depends_on_download(state, &name("a"), &path(one)));
+            |state: &State| ["out/in", "out/in/x"].map(|one| depends_on_download(state, &name("a"), &path(one), None));
         assert_eq!(depends(&state), [true; 2]);
         apply(&mut state, [download("a", "out/in/x")]);
         assert_eq!(depends(&state), [false; 2]);
