@@ -160,3 +160,16 @@ fn a_file_in_doubt_shows_that_it_was_continued() {
     let append = Action::Partner(PartnerAction::Append { file: 2, to: 1 });
     breaks_no_rule(Flow::Batch, &[twin(1), SAVE, Work, RESTORE, late_files, append, twin(3)]);
 }
+
+#[test]
+fn an_attempt_stays_in_doubt_although_the_old_site_has_rejected_the_file() {
+    let at_new_site = [AllSites(Condition::Silent), decide(Verb::Release), Work, decide(Verb::DoItAgain), Work];
+    check(Flow::OneSite, &[twin(1), HoursPass(8), Work], &[decide(Verb::Reject)], &at_new_site);
+}
+
+#[test]
+fn a_confirmation_explains_an_arrival_that_the_old_site_has_denied() {
+    let begin = WorkPartly { on: Target::Run(1), moves: 2 };
+    let at_old_site = [Work, decide(Verb::DoItAgain), ClockJumps, begin, decide(Verb::Reject)];
+    check(Flow::OneSite, &[AllSites(Condition::Silent), twin(1), Work], &at_old_site, &[decide(Verb::ItHappened)]);
+}

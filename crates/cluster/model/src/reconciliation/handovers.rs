@@ -176,7 +176,7 @@ impl WorkResult {
     }
 }
 
-pub(super) fn note_doubts(state: &mut State, event: &EventRecord, step: u32) {
+pub(crate) fn note_doubts(state: &mut State, event: &EventRecord, step: u32) {
     let facts = DeliveringStep::of(state, event, step).map(|at| {
         let listed: Vec<_> = at.uncertain_positions().into_iter().map(|position| (position, None)).collect();
         DeliveringStep { may_be_known: true, ..at }.facts(&listed, FactKind::Doubted)

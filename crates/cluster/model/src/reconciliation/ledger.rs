@@ -296,7 +296,8 @@ impl<'a> FileLedger<'a> {
         }
         let confirmed = self.copies.iter().find(|copy| fact.by.is_some() && copy.awaits_answer(handover.id));
         let sent_ms = confirmed.map_or(fact.at_ms, |copy| copy.at_ms);
-        let confirmer = confirmed.and(fact.by.as_deref());
+        // Late files can add the old site's answer to the same question.
+        let confirmer = fact.by.as_deref().filter(|_| confirmed.is_some() || handover.may_be_known);
         self.settle(fact, handover.id);
         let is_double = self.same_copy(handover).is_some_and(|copy| copy.is_certain);
         let order = self.orders.iter().rfind(|(id, _)| *id == handover.id).map(|(_, by)| *by);

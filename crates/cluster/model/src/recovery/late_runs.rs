@@ -12,7 +12,7 @@ use crate::interned::Shared;
 use crate::named::decode;
 use crate::outcome::Rejection;
 use crate::parameters::end_of_skipped_ids;
-use crate::queue::{self, EventEnd, EventHeader, EventKind, EventRecord, EventState, FileSubject, Subject};
+use crate::queue::{self, EventEnd, EventHeader, EventKind, EventRecord, EventState, Subject};
 use crate::routes::{self, ActionKind, Route, Step};
 use crate::state::State;
 use crate::transfers::{MarkChange, Undelivered};
@@ -245,15 +245,12 @@ pub(super) fn end_late_run(
     let is_completed = end == EventEnd::Completed && state.formats().has(crate::Feature::BalancedDays);
     let lost = if is_completed { lost_selections(state, &event) } else { Vec::new() };
     crate::reconciliation::note_lost_selections(state, id, lost.clone());
-    let was_held = state.runs.hold(id).is_some();
+    if end != EventEnd::Completed && state.runs.is_delivery_in_doubt(&event) {
+        crate::reconciliation::note_doubts(state, &event, event.next_step);
+    }
     runs::finish_event_sparing(state, id, end, failure, spared);
     for file in lost {
         crate::transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));
-    }
-    // The old site has skipped the upload, but it may have a name in a shared folder here.
-    let is_skipped = |own: &FileSubject| state.transfer(own.transfer).is_some_and(|row| row.undelivered().is_some());
-    if is_completed && was_held && event.file().is_some_and(is_skipped) {
-        crate::gate::note_cancellation(state, &event);
     }
     Ok(())
 }

@@ -206,8 +206,11 @@ impl<'a> Sites<'a> {
         let is_sent = |name: &KnownName| matches!(name.place, NameScope::Site { sent_ms: Some(ms), .. } if ms >= self.promoted_ms());
         let Some(row) = self.new.transfers.get(&transfer) else { return false };
         let reports_failure = |mail: &StepReport| {
-            let mut earlier = row.steps.iter().filter(|one| one.step < mail.step && one.attempt <= mail.attempt);
-            mail.kind == "notify" && earlier.any(|one| matches!(one.result, StepResult::Failed { .. }))
+            let has_failed = |step: u32| {
+                let last = row.steps.iter().rfind(|one| one.step == step && one.started_ms <= mail.started_ms);
+                last.is_some_and(|one| matches!(one.result, StepResult::Failed { .. }))
+            };
+            mail.kind == "notify" && (0..mail.step).any(has_failed)
         };
         row.steps.iter().any(|one| is_delivery(one) && !reports_failure(one)) || row.names().iter().any(is_sent)
     }

@@ -32,6 +32,7 @@ impl<'a> Sites<'a> {
     pub(super) fn merge_of(&self, id: EventId) -> Option<RunMerge<'a>> {
         let (old, new) = match (self.old.state.queue.events().get(&id), self.new.queue.events().get(&id)) {
             _ if self.is_own_event(id) => return None,
+            (None, Some(new)) if self.withholds_skipped_upload(new) => return None,
             (None, Some(new)) => return (!self.is_late_event(id)).then_some(RunMerge::End(new)),
             (Some(old), _) if matches!(old.kind, EventKind::Own(_)) => return None,
             (Some(old), None) if self.is_made_up_for(old) => return None,
@@ -55,6 +56,15 @@ impl<'a> Sites<'a> {
             || self.awaits_ended_delivery(old)
             || self.has_tried_delivery(new, step);
         Some(if keeps { RunMerge::Keep { old, new } } else { RunMerge::Take(old) })
+    }
+
+    /// Whether only the run's hold keeps an upload from the readers of a shared folder, where the old cluster had lost it unread.
+    fn withholds_skipped_upload(&self, new: &EventRecord) -> bool {
+        let Some(own) = new.file().filter(|own| self.new.share_around(&new.account, &own.path).is_some()) else {
+            return false;
+        };
+        self.new.runs.hold(new.id).is_some_and(|hold| hold.since_ms >= self.promoted_ms())
+            && self.old.state.transfer(own.transfer).is_some_and(|row| row.mark() == Some(&Undelivered::Gone))
     }
 
     /// Whether the old cluster's run waits for a delivery that the new cluster has ended. Nothing would wake that run here.
