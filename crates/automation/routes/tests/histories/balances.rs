@@ -167,7 +167,9 @@ impl World {
                 // Each site may have released an upload to its readers, who know its name by then.
                 let releases = self.ledger.file(file).causes.iter().filter(|one| **one == Cause::One(Verb::Release));
                 let reopened = if self.setup.flow == Flow::SharedUploads { releases.skip(1).count() } else { 0 };
-                reported <= arrived + renewed + invented + kept + reopened
+                // A person may confirm a delivery that the other site has on record, or has ordered again.
+                let confirmed = settled().filter(|one| one.is_confirmed).count();
+                reported <= arrived + renewed + confirmed + kept + reopened
                     && arrived <= reported + unknown + denied + forgotten
             };
             agrees && once <= there().count() as u64

@@ -16,6 +16,8 @@ pub(crate) struct Question {
     files: Vec<FileNumber>,
     receivers: Vec<Receiver>,
     shows_earlier_copy: bool,
+    /// The earlier deliveries that the hold shows, including those in doubt.
+    shown_copies: usize,
     /// The earlier versions that the hold offers to withdraw.
     withdrawable: Vec<TransferId>,
     warns_of_trigger: bool,
@@ -206,6 +208,7 @@ impl World {
             receivers: receiver_of(event).map_or_else(|| self.setup.flow.receivers().to_vec(), |one| vec![one]),
             // A twin in a shared folder is shown even if the hold has another reason.
             shows_earlier_copy: earlier_copy(event).is_some() || count > 0 || !withdrawable.is_empty(),
+            shown_copies: count as usize,
             withdrawable,
             warns_of_trigger: self.state.runs.hold(event.id).is_some_and(|hold| hold.reason.contains("may follow")),
             has_arrived: false,
@@ -257,9 +260,11 @@ impl World {
         if verb == Verb::ItHappened && question.is_file_missing {
             self.ledger.note_checked_site(file);
         }
-        // A late approval does not cover a copy that has arrived since the request.
+        // A late approval does not cover a copy that has arrived since the request, unless the hold had counted it as in doubt.
         let mut covered = question.receivers.clone();
-        covered.retain(|receiver| !self.ledger.has_copy_since(question.arrivals, file, *receiver));
+        if self.ledger.copies_of(file) > question.shown_copies {
+            covered.retain(|receiver| !self.ledger.has_copy_since(question.arrivals, file, *receiver));
+        }
         let known = self.ledger.file_mut(file);
         known.causes.push(cause);
         if verb == Verb::ItHappened {

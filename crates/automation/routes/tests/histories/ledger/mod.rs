@@ -328,6 +328,11 @@ impl Ledger {
         self.arrivals[seen..].iter().any(|(at, other)| *at == receiver && self.relation(file, *other).is_some())
     }
 
+    /// The arrivals of the file's payments at all receivers.
+    pub(crate) fn copies_of(&self, file: FileNumber) -> usize {
+        self.arrivals.iter().filter(|(_, other)| self.relation(file, *other).is_some()).count()
+    }
+
     pub(crate) fn missing_deliveries(&self) -> Vec<(Receiver, FileNumber)> {
         let owed = self
             .files
