@@ -6,10 +6,10 @@ use super::share_entries::repeated_file;
 use super::shares::{digest_of_share, has_entered_share};
 use super::verdicts::is_withheld_from_others;
 use crate::files::FileRecord;
-use crate::ids::TransferId;
+use crate::ids::{EventId, TransferId};
 use crate::names::FilePath;
 use crate::queue::{EventRecord, FileSubject};
-use crate::routes::{passing_steps, wait_for_run};
+use crate::routes::{Step, passing_steps, wait_for_run};
 use crate::state::State;
 use crate::transfers::{self, MarkChange, NameScope, Undelivered};
 use crate::{Feature, reconciliation};
@@ -50,9 +50,18 @@ pub(crate) fn is_release_outdated(state: &State, event: &EventRecord, seen_ms: u
     state.runs.cut_offs_ms(event.id).iter().any(is_missed) || state.gate.twins_of(own.transfer).iter().any(is_new)
 }
 
+fn has_passed_checks(state: &State, run: EventId) -> bool {
+    let Some(run) = state.queue.events().get(&run).filter(|_| state.runs.hold(run).is_none()) else { return false };
+    !run.route.steps.iter().skip(state.runs.open_step(run) as usize).any(Step::is_check)
+}
+
 /// Call this whenever the run may have passed its last check.
 pub(crate) fn note_readable_upload(state: &mut State, event: &EventRecord) {
     let Some(own) = awaiting_readers(state, event) else { return };
+    // A resubmitted file keeps its bar until the run ends, by when the cut-off may have passed.
+    if has_passed_checks(state, event.id) {
+        super::note_checks(state, event, u32::MAX);
+    }
     let found = find_in_share(state, event, own).filter(|(file, _)| !is_withheld_from_others(state, file, None));
     // A restore of late files ends the run before it removes a file that the old site has overwritten or continued.
     let is_gone = state.transfer(own.transfer).is_some_and(|row| row.mark().is_some() || row.continued_by().is_some());

@@ -34,3 +34,12 @@ fn a_held_upload_stays_unreadable_if_late_files_end_its_run() {
     let after = [RESTORE, Action::Work, release, second_name, LATE_FILES];
     breaks_no_rule(Flow::SharedUploads, &[&before[..], &after].concat());
 }
+
+#[test]
+fn a_resubmitted_upload_is_readable_as_soon_as_it_is_released() {
+    let decide = |verb: Verb| Action::Operator(OperatorAction::One(verb, Target::Run(2)));
+    let resubmit = Action::Operator(OperatorAction::Resubmit(2));
+    let rejected = [twin(1), twin(2), Action::Work, decide(Verb::Reject)];
+    let released = [resubmit, Action::Work, decide(Verb::Release), Action::HoursPass(8)];
+    breaks_no_rule(Flow::SharedUploads, &[rejected, released].concat());
+}
