@@ -173,3 +173,9 @@ fn a_confirmation_explains_an_arrival_that_the_old_site_has_denied() {
     let at_old_site = [Work, decide(Verb::DoItAgain), ClockJumps, begin, decide(Verb::Reject)];
     check(Flow::OneSite, &[AllSites(Condition::Silent), twin(1), Work], &at_old_site, &[decide(Verb::ItHappened)]);
 }
+
+#[test]
+fn a_restart_at_the_old_site_does_not_reopen_a_finished_file() {
+    let common = [Site(Receiver::Host, Condition::RefusingTriggers), twin(1), Work];
+    check(Flow::Triggers, &common, &[Work, decide(Verb::RetryFromStart)], &[decide(Verb::ItHappened), Work]);
+}

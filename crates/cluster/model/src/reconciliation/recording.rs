@@ -309,6 +309,13 @@ impl Transfer {
         });
     }
 
+    /// Ends the deliveries that the old site has asked for again in a run that the new site has finished.
+    pub(crate) fn end_restart(&mut self, run: crate::EventId) {
+        let reason = "the new cluster had already finished the run";
+        let kind = FactKind::ended(Affected::Run(run), ClosureKind::Cancelled, reason, Vec::new());
+        self.add_fact(&Fact { at_ms: self.last_fact_ms().unwrap_or(self.stored_ms), by: None, kind });
+    }
+
     /// Ends the open deliveries of a late file whose work is not restored, because its sender has sent it again.
     pub(crate) fn leave_work_to(&mut self, again: TransferId, at_ms: u64) {
         let reason = format!("the file was sent again as transfer {again}");

@@ -3,7 +3,7 @@
 use super::change::{LateEffect, LateTransfer};
 use super::omission::Omission;
 use super::plan::Planner;
-use crate::ids::TransferId;
+use crate::ids::{EventId, TransferId};
 use crate::transfers::{KnownName, NameBound, NameScope, Transfer, TransferState, Undelivered};
 
 impl Planner<'_> {
@@ -52,6 +52,13 @@ impl Planner<'_> {
                     return Ok(None);
                 }
                 row.add_late_facts(old_row, left_ms);
+                let is_over = |event: &EventId| {
+                    let has_deliveries = sites.old.runs.get(row.id).iter().any(|other| sites.is_late_event(*other));
+                    !has_deliveries && old.queue.events().contains(event) && !sites.new.queue.events().contains(event)
+                };
+                if let Some(run) = old_row.event.filter(is_over).filter(|_| !new_row.is_owed()) {
+                    row.end_restart(run);
+                }
                 row
             }
             None if sites.old.is_late(old_row.id) || has_late_event => {
