@@ -182,7 +182,10 @@ impl Ledger {
         if file.bars.contains(&Rule::NoUnsentFile) {
             return;
         }
-        file.owed_to = self.flow.receivers().to_vec();
+        // A new name does not undo a rejection.
+        if file.is_reopened || !file.bars.contains(&Rule::NoRejectedFile) {
+            file.owed_to = self.flow.receivers().to_vec();
+        }
         file.submitted_ms = now_ms;
         file.is_submitted = true;
         file.is_erased = false;
