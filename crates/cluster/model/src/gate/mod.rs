@@ -105,7 +105,9 @@ pub(crate) use lost_periods::{
 pub(crate) use old_fetches::{may_repeat_old_fetch, note_old_fetch, note_uncertain_download};
 pub(crate) use places::note_places;
 pub(crate) use refusals::has_failed_to_send;
-pub(crate) use shared_uploads::{is_release_outdated, note_readable_upload, note_unread_upload, unread_upload};
+pub(crate) use shared_uploads::{
+    is_release_outdated, note_readable_upload, note_unread_upload, unread_upload, unshared_upload,
+};
 pub(crate) use shares::{
     awaited_sharing, awaits_guard, check_large_folder_in_share, check_name_in_share, collectable_twin, doubt_in_share,
     has_entered_share, has_entered_share_in, note_collectable_repetition, note_collectable_twin, note_doubt_in_share,

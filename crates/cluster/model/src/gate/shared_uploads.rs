@@ -27,6 +27,11 @@ fn awaiting_readers<'a>(state: &State, event: &'a EventRecord) -> Option<&'a Fil
     awaits_readers.then_some(own)
 }
 
+/// See [`awaiting_readers`].
+pub(crate) fn unshared_upload(state: &State, event: &EventRecord) -> Option<TransferId> {
+    awaiting_readers(state, event).map(|own| own.transfer)
+}
+
 /// The file, and the digest of the shared folder in which it lies under its first name or a later one.
 fn find_in_share<'a>(state: &'a State, event: &EventRecord, own: &FileSubject) -> Option<(&'a FileRecord, u64)> {
     let names = state.transfer(own.transfer).into_iter().flat_map(|row| row.names());

@@ -245,14 +245,26 @@ pub(super) fn end_late_run(
     let is_completed = end == EventEnd::Completed && state.formats().has(crate::Feature::BalancedDays);
     let lost = if is_completed { lost_selections(state, &event) } else { Vec::new() };
     crate::reconciliation::note_lost_selections(state, id, lost.clone());
+    // The old site's standing would record an upload that its readers could take, even if its row is lost.
+    let unread = crate::gate::unshared_upload(state, &event).filter(|file| is_completed && is_unmarked(state, *file));
+    if let Some(file) = unread {
+        crate::transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));
+    }
     if end != EventEnd::Completed && state.runs.is_delivery_in_doubt(&event) {
         crate::reconciliation::note_doubts(state, &event, event.next_step);
     }
     runs::finish_event_sparing(state, id, end, failure, spared);
     for file in lost {
-        crate::transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));
+        let mark = if state.gate.is_unsent(file) { Undelivered::Gone } else { Undelivered::GoneInDoubt };
+        crate::transfers::change_mark(state, file, MarkChange::Set(mark));
     }
     Ok(())
+}
+
+/// Whether the file has the old site's standing, and its row names no reason for a missing delivery.
+fn is_unmarked(state: &State, file: crate::TransferId) -> bool {
+    state.recovery.late.restored.contains(&LateKey::Standing(file))
+        && state.transfer(file).is_some_and(|row| row.undelivered().is_none() && row.continued_by().is_none())
 }
 
 /// The guarded files that only this site's run of a schedule has selected, and that have since lost their names.
@@ -262,9 +274,7 @@ fn lost_selections(state: &State, event: &EventRecord) -> Vec<crate::TransferId>
     }
     let unnamed = state.runs.work_files(event).into_iter().filter(|one| runs::record_of(state, one).is_none());
     let is_lost = |file: &crate::TransferId| {
-        state.recovery.late.restored.contains(&LateKey::Standing(*file))
-            && state.gate.is_unsent(*file)
-            && state.transfer(*file).is_some_and(|row| row.undelivered().is_none() && row.continued_by().is_none())
+        is_unmarked(state, *file) && (state.gate.is_unsent(*file) || crate::gate::is_only_doubted(state, *file))
     };
     unnamed.map(|one| one.file.transfer).filter(is_lost).collect()
 }

@@ -1,8 +1,12 @@
 //! Second names and second copies in shared folders.
 
-use super::{LATE_FILES, RESTORE, SAVE, breaks_no_rule, twin};
-use crate::action::{Action, OperatorAction, PartnerAction, Recovery, Target, Upload, Verb, Waiver, Way, WayBack};
+use super::{LATE_FILES, RESTORE, SAVE, breaks_no_rule, twin, world_of};
+use crate::action::{
+    Action, Administration, OperatorAction, PartnerAction, Recovery, Target, Upload, Verb, Waiver, Way, WayBack,
+};
 use crate::flows::{Flow, Sender};
+use crate::setup::Setup;
+use crate::world::World;
 
 const RELEASE: Action = Action::Operator(OperatorAction::One(Verb::Release, Target::Run(1)));
 
@@ -42,4 +46,20 @@ fn a_resubmitted_upload_is_readable_as_soon_as_it_is_released() {
     let rejected = [twin(1), twin(2), Action::Work, decide(Verb::Reject)];
     let released = [resubmit, Action::Work, decide(Verb::Release), Action::HoursPass(8)];
     breaks_no_rule(Flow::SharedUploads, &[rejected, released].concat());
+}
+
+#[test]
+fn an_upload_that_the_old_site_has_lost_unread_is_skipped_although_its_row_is_gone() {
+    let mut world = World::new(Setup { has_archive: false, ..world_of(Flow::SharedUploads).setup });
+    let upload = |file: u8, sender: Sender| {
+        let upload = Upload { file, sender, path: "in/b_7_x", contents: file, way: Way::Direct };
+        Action::Partner(PartnerAction::Upload(upload))
+    };
+    let lower = Action::Administrator(Administration::LowerLimits);
+    let before = [upload(1, Sender::South), SAVE, upload(2, Sender::South), lower, Action::Work];
+    for action in [&before[..], &[upload(3, Sender::North), RESTORE, LATE_FILES]].concat() {
+        world.act(action);
+    }
+    world.finish();
+    assert_eq!(world.ledger.violations, []);
 }
