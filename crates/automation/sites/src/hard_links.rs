@@ -6,6 +6,7 @@ const GROUP_READS: u32 = 0o040;
 const OTHERS_READ: u32 = 0o004;
 const GROUP_RIGHTS: u32 = 0o070;
 const OTHERS_RIGHTS: u32 = 0o007;
+const OTHERS_WRITE: u32 = 0o002;
 const NON_OWNERS_WRITE: u32 = 0o022;
 const FILE_TYPE: u32 = 0o170_000;
 const FOLDER: u32 = 0o040_000;
@@ -51,7 +52,9 @@ fn lets_read(mode: u32, class: UserClass) -> bool {
 impl OldUser {
     /// An empty list stands for the account's name.
     pub fn new(account: &str, names: Vec<String>, groups: Vec<String>) -> Self {
-        let or_account = |list: Vec<String>| if list.is_empty() { vec![account.to_owned()] } else { list };
+        // A listing could show such a name as the id of another user.
+        let assumed = Some(account.to_owned()).filter(|name| name.parse::<u32>().is_err());
+        let or_account = |list: Vec<String>| if list.is_empty() { Vec::from_iter(assumed.clone()) } else { list };
         Self { is_assumed: names.is_empty(), names: or_account(names), groups: or_account(groups), ..Self::default() }
     }
 
@@ -59,9 +62,8 @@ impl OldUser {
     /// another user of the folder.
     pub fn with_owner_of(mut self, home: Option<&FileOwnership>) -> Self {
         let is_partners = |home: &&FileOwnership| {
-            let has_own_group = home.group == home.owner;
-            !is_root(&home.owner)
-                && (has_own_group || (home.mode & NON_OWNERS_WRITE == 0 && !self.groups.contains(&home.group)))
+            let other_writers = if home.group == home.owner { OTHERS_WRITE } else { NON_OWNERS_WRITE };
+            !is_root(&home.owner) && home.mode & other_writers == 0 && !self.groups.contains(&home.group)
         };
         if let Some(home) = home.filter(|_| self.is_assumed).filter(is_partners) {
             self.names.push(home.owner.clone());
@@ -224,6 +226,8 @@ mod tests {
             ("drwxr-xr-x 2 1000 1000", "-rw------- 1 1000 1000", named, true),
             ("drwxr-xr-x 2 root root", "-rw------- 1 root root", ann(false), true),
             ("drwxrwx--- 2 erp pay", "-rw------- 1 erp erp", ann(false), true),
+            ("drwxrwxrwx 2 erp erp", "-rw------- 1 erp erp", ann(false), true),
+            ("drwxrwx--- 2 sftp sftp", "-rw------- 1 sftp sftp", ann(false), true),
             ("drwxr-x--- 2 erp sftp", "-rw------- 1 erp erp", ann(false), true),
         ] {
             let folder = listed(home, ".");
