@@ -27,9 +27,12 @@ fn awaiting_readers<'a>(state: &State, event: &'a EventRecord) -> Option<&'a Fil
     awaits_readers.then_some(own)
 }
 
-/// See [`awaiting_readers`].
+/// Like [`awaiting_readers`], if the route leaves the upload as it is.
 pub(crate) fn unshared_upload(state: &State, event: &EventRecord) -> Option<TransferId> {
-    awaiting_readers(state, event).map(|own| own.transfer)
+    let mut steps = event.route.steps.iter().take_while(|step| **step != Step::OnFailure);
+    let only_reads =
+        steps.all(|step| step.is_check() || matches!(step.kind(), "when" | "read" | "checksum" | "notify"));
+    awaiting_readers(state, event).filter(|_| only_reads).map(|own| own.transfer)
 }
 
 /// The file, and the digest of the shared folder in which it lies under its first name or a later one.
@@ -57,7 +60,8 @@ pub(crate) fn is_release_outdated(state: &State, event: &EventRecord, seen_ms: u
 
 fn has_passed_checks(state: &State, run: EventId) -> bool {
     let Some(run) = state.queue.events().get(&run).filter(|_| state.runs.hold(run).is_none()) else { return false };
-    !run.route.steps.iter().skip(state.runs.open_step(run) as usize).any(Step::is_check)
+    let steps = run.route.steps.iter().take_while(|step| **step != Step::OnFailure);
+    !steps.skip(state.runs.open_step(run) as usize).any(Step::is_check)
 }
 
 /// Call this whenever the run may have passed its last check.

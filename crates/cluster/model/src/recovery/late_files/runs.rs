@@ -63,8 +63,12 @@ impl<'a> Sites<'a> {
         let Some(own) = new.file().filter(|own| self.new.share_around(&new.account, &own.path).is_some()) else {
             return false;
         };
-        self.new.runs.hold(new.id).is_some_and(|hold| hold.since_ms >= self.promoted_ms())
-            && self.old.state.transfer(own.transfer).is_some_and(|row| row.mark() == Some(&Undelivered::Gone))
+        let old = &self.old.state;
+        let was_lost = match old.transfer(own.transfer) {
+            Some(row) => row.mark() == Some(&Undelivered::Gone),
+            None => old.gate.is_unsent(own.transfer) && crate::gate::unshared_upload(self.new, new).is_some(),
+        };
+        was_lost && self.new.runs.hold(new.id).is_some_and(|hold| hold.since_ms >= self.promoted_ms())
     }
 
     /// Whether the old cluster's run waits for a delivery that the new cluster has ended. Nothing would wake that run here.
