@@ -325,6 +325,7 @@ mod tests {
             passed_on_names: Some([("out".to_owned(), vec!["*".to_owned()])].into()),
             skipped_names: vec!["*.tmp".to_owned()],
             passed_on: vec!["out".to_owned()],
+            old_user: None,
         };
         let tree = of_folder(folder.path(), selection).unwrap();
         let sorted = |mut paths: Vec<String>| {
