@@ -1,9 +1,9 @@
-//! Status reports that take further steps.
+//! Status reports that take further steps, or depend on a download.
 
 use anyhow::Result;
 use flotilla_test_servers::sshd::Sshd;
 
-use crate::common::Scene;
+use crate::common::{PASSWORD, Scene};
 
 #[tokio::test]
 async fn each_answer_is_encrypted_and_sent_once() -> Result<()> {
@@ -31,5 +31,31 @@ async fn each_answer_is_encrypted_and_sent_once() -> Result<()> {
     }
     texts.sort();
     assert_eq!(texts, ["pay.xml;accepted\n", "pay.xml;held\n"]);
+    Ok(())
+}
+
+/// The node that serves the download records it only a second later.
+#[tokio::test]
+async fn a_payment_is_accepted_if_its_owner_deletes_it_directly_after_a_download_through_another_node() -> Result<()> {
+    let scene = Scene::automated(3, &[]).await?;
+    scene.partner("member", &[]).await?;
+    scene.run("group set payers --share pay=alice/in=all").await?;
+    scene.run("account set member --group payers").await?;
+    let leftovers = "--step 'select folder=in older_than=30d' --step 'publish account=member folder=back'";
+    scene.run(&format!("schedule set alice leftovers --every 1h {leftovers} --step afterwards")).await?;
+    let when = "--step 'when names=*.xml'";
+    scene.run(&format!("route add member --name payments {when} --step guard")).await?;
+    let answer = "--step 'answer format=csv name=status.csv lines={outcome}'";
+    scene.run(&format!("route add member --name status {when} {answer}")).await?;
+
+    let transfer = scene.upload(0, "member", "pay/a.xml", vec![1]).await?;
+    scene.ended(0, transfer).await?;
+    scene.converged().await?;
+    assert_eq!(scene.get(1, "alice", "in/a.xml").await?.1, [1]);
+    let deletion = scene.cluster.client().delete(scene.file_url(2, "in/a.xml"));
+    deletion.basic_auth("alice", Some(PASSWORD)).send().await?.error_for_status()?;
+
+    scene.drained(2).await?;
+    assert_eq!(scene.get(2, "member", "status.csv").await?.1, b"accepted\n");
     Ok(())
 }
