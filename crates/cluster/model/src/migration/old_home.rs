@@ -1,5 +1,6 @@
 //! The cluster's user at the old server can reach all homes, so the choice of an account's old home gives access to contents.
 
+use crate::configuration::staging_commands_for;
 use crate::partners::AccountSettings;
 use crate::{AccountName, Command, EncodedCommand, PutAccount, StageAccounts, StageBatch, State, StoredSetting};
 
@@ -35,8 +36,10 @@ pub fn old_names_of(state: &State, account: &AccountName, variable: &str) -> Vec
 
 fn changes_old_home(new: &[StoredSetting], stored: Option<&Vec<StoredSetting>>) -> bool {
     let stored = stored.map_or(&[][..], Vec::as_slice);
-    let is_new = |name: &str| value_of(new, name).is_some_and(|value| Some(value) != value_of(stored, name));
-    [OLD_HOME, OLD_USER, OLD_GROUPS].into_iter().any(is_new)
+    let differs = |name: &str| value_of(new, name) != value_of(stored, name);
+    // Without its user and groups, an import guesses them, and may take more.
+    new.iter().any(|setting| matches!(setting, StoredSetting::Variables(_)))
+        && ((value_of(new, OLD_HOME).is_some() && differs(OLD_HOME)) || differs(OLD_USER) || differs(OLD_GROUPS))
 }
 
 /// Whether the command, or the part of a batch or an import, gives an account a new home or user at the old server.
@@ -51,6 +54,27 @@ pub(crate) fn chooses_old_home(state: &State, command: &Command) -> bool {
         Command::Configuration(StageBatch { commands, .. }) => {
             commands.iter().filter_map(EncodedCommand::decode).any(|command| chooses_old_home(state, &command))
         }
-        _ => false,
+        _ => staging_commands_for(&state.backlog, command).iter().any(|part| chooses_old_home(state, part)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_removal_of_the_home_itself_is_harmless() {
+        let variables = |text: &str| vec![StoredSetting::Variables(text.split(';').map(str::to_owned).collect())];
+        let stored = variables("old_home=/a;old_user=ann");
+        for (new, is_change) in [
+            (variables("old_home=/a;old_user=ann;n=1"), false),
+            (variables("old_user=ann"), false),
+            (Vec::new(), false),
+            (variables("old_home=/b;old_user=ann"), true),
+            (variables("old_home=/a;old_user=ann;old_groups=0"), true),
+            (variables("old_home=/a"), true),
+        ] {
+            assert_eq!(changes_old_home(&new, Some(&stored)), is_change, "{new:?}");
+        }
     }
 }
