@@ -93,7 +93,8 @@ impl FileOwnership {
         let mode = if is_folder { mode | FOLDER } else { mode };
         let is_open = lets_read(mode, UserClass::Group) && lets_read(mode, UserClass::Others);
         let may_be_private = rights.starts_with(['-', 'd']) && rights.len() >= 10 && !is_open;
-        if !is_hard_link && !may_be_private && !(is_folder && text.ends_with(" .")) {
+        let is_wanted = is_hard_link || may_be_private || (is_folder && text.ends_with(" ."));
+        if !is_wanted {
             return None;
         }
         let owner = columns.next()?.chars().take(NAME_CHARACTERS_MAX).collect();
@@ -113,7 +114,7 @@ impl FileOwnership {
 
     /// Whether the modes prove that the partner, who can enter `folder`, can read this entry of it.
     fn is_open_to(&self, user: &OldUser, folder: Option<&Self>) -> bool {
-        let closed = folder.filter(|folder| folder.mode & OTHERS_RIGHTS == 0);
+        let closed = folder.filter(|folder| user.is_assumed && folder.mode & OTHERS_RIGHTS == 0);
         let has_same_owner = closed.is_some_and(|folder| folder.owner == self.owner);
         if user.names.contains(&self.owner)
             || (has_same_owner && closed.is_some_and(|folder| folder.mode & GROUP_RIGHTS == 0))
@@ -223,7 +224,8 @@ mod tests {
         let named = OldUser::new("ann", vec!["ann".to_owned()], Vec::new());
         for (home, entry, user, is_private) in [
             ("drwxr-xr-x 2 1000 1000", "-rw------- 1 1000 1000", ann(false), false),
-            ("drwxr-xr-x 2 1000 1000", "-rw------- 1 1000 1000", named, true),
+            ("drwxr-xr-x 2 1000 1000", "-rw------- 1 1000 1000", named.clone(), true),
+            ("drwx------ 2 bob bob", "-rw------- 1 bob bob", named, true),
             ("drwxr-xr-x 2 root root", "-rw------- 1 root root", ann(false), true),
             ("drwxrwx--- 2 erp pay", "-rw------- 1 erp erp", ann(false), true),
             ("drwxrwxrwx 2 erp erp", "-rw------- 1 erp erp", ann(false), true),

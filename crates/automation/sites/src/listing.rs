@@ -216,6 +216,7 @@ impl Session {
         let mut waiting = vec![folder.to_owned()];
         let mut seen = 0;
         self.check_links(folder).await?;
+        Box::pin(self.check_way_from_home(folder)).await?;
         while !waiting.is_empty() {
             let folders =
                 waiting.split_off(waiting.len().saturating_sub(self.files_in_flight().min(FOLDERS_AT_ONCE_MAX)));

@@ -82,6 +82,22 @@ impl Session {
         Ok(entries)
     }
 
+    /// Fails if a folder between the partner's home and this one may be closed to the partner.
+    pub(crate) async fn check_way_from_home(&self, folder: &str) -> Result<()> {
+        let Some(home) = self.partner_home.as_deref().filter(|home| folder.starts_with(home)) else { return Ok(()) };
+        let parts = folder.match_indices('/').map(|(end, _)| &folder[..end]).chain([folder]);
+        for part in parts.filter(|part| part.len() > home.len()) {
+            let (parent, name) = part.rsplit_once('/').unwrap_or(("", part));
+            let entries = self.link().await?.protocol().entries(parent).await;
+            let Some(entries) = found(entries)? else { return Ok(()) };
+            let entries = self.without_foreign(parent, entries).await?;
+            if let Some((.., problem)) = entries.unusable.iter().find(|(other, ..)| other == name) {
+                return Err(SiteError::Refused(format!("{part:?}: {problem}")));
+            }
+        }
+        Ok(())
+    }
+
     /// The path's folders and the path itself, from the top, if they must not be links.
     fn untrusted_parts<'a>(&self, path: &'a str) -> Vec<&'a str> {
         let Some(home) = &self.partner_home else { return Vec::new() };

@@ -144,3 +144,17 @@ async fn a_hard_link_in_an_old_home_is_listed_only_if_readable_and_never_overwri
     assert_eq!(std::fs::read(root.path().join("private"))?, b"x");
     Ok(())
 }
+
+#[tokio::test]
+async fn a_folder_that_is_closed_to_the_partner_is_not_listed() -> Result<()> {
+    let root = tempfile::tempdir()?;
+    let folder = root.path().join("home/out");
+    std::fs::create_dir_all(&folder)?;
+    std::fs::write(folder.join("a"), "x")?;
+    let partner = flotilla_sites::OldUser::new("ann", vec!["ann".to_owned()], Vec::new());
+    let session = connect(site(root.path(), "")).await?.refusing_links("home").on_behalf_of(partner);
+    assert_eq!(session.list("home/out", false).await?.len(), 1);
+    std::fs::set_permissions(&folder, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
+    fails(session.list("home/out", false).await, "may not be allowed to read it");
+    Ok(())
+}
