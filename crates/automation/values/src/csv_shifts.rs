@@ -13,13 +13,15 @@ use crate::{ReadError, ReadPosition, ReadProblem};
 pub(crate) struct ShiftSearch {
     /// The columns of the sums, each with whether its sum takes all rows.
     summed: Vec<(usize, bool)>,
+    /// A sum without `|all-rows` tests a column that a shift can move.
+    has_movable_test: bool,
     is_lenient: bool,
     columns_min: Option<usize>,
     /// The columns and the position of the widest row.
     widest: Option<(usize, ReadPosition)>,
     /// The same among the rows that have a number where a shift would put the amount.
     widest_suspect: Option<(usize, ReadPosition)>,
-    /// The first row that fills a column behind the header's last name, and has such a number.
+    /// The first row that fills a column behind the header's last name, and has such a number or a tested field.
     below_unnamed: Option<ReadPosition>,
     /// One of these rows may change a sum that lacks `|all-rows`.
     has_doubtful_sum: bool,
@@ -34,8 +36,11 @@ pub(crate) fn is_figure(text: &str) -> bool {
 impl ShiftSearch {
     pub(crate) fn new(wanted: &[Wanted], sources: &[RowSource], is_lenient: bool) -> Self {
         let sums = wanted.iter().zip(sources).filter(|(one, _)| one.function == Function::Sum);
+        let has_movable_test = sums
+            .clone()
+            .any(|(one, source)| !one.takes_all_rows && source.required_texts().any(|(start, _)| start > 0));
         let summed = sums.filter_map(|(one, source)| Some((source.span()?.0, one.takes_all_rows))).collect();
-        Self { summed, is_lenient, ..Self::default() }
+        Self { summed, has_movable_test, is_lenient, ..Self::default() }
     }
 
     /// Fails if the rows end differently. A lenient search fails only if that can change a sum.
@@ -72,6 +77,10 @@ impl ShiftSearch {
     pub(crate) fn add_below_unnamed(&mut self, row: &Row, named_columns: usize) {
         let texts = texts_of(row);
         let Some(last_filled) = texts.iter().skip(named_columns).rposition(|text| !text.is_empty()) else { return };
+        if self.has_movable_test {
+            self.below_unnamed.get_or_insert(row.position);
+            self.has_doubtful_sum = true;
+        }
         for (column, takes_all) in &self.summed {
             if texts.iter().skip(column + 1).take(last_filled + 1).any(|text| is_figure(text)) {
                 self.below_unnamed.get_or_insert(row.position);

@@ -61,13 +61,17 @@ pub enum ReadProblem {
     #[error("the row has more columns than the header; a field with a delimiter needs quotes")]
     MoreThanHeader,
     #[error(
-        "the row has more columns than the header names, so the next number may be its amount; quote fields with a delimiter, or add |all-rows to the sum if the layout is right"
+        "the row has more columns than the header names, so its fields may be shifted; quote fields with a delimiter, or, if the layout is right, add |all-rows to the sum and exclude totals with a condition"
     )]
     ShiftedAmounts,
     #[error(
-        "the row has more columns than other entries, so a later number may be its amount; quote fields with a delimiter, or add |all-rows to the sum if the layout is right"
+        "the row has more columns than other entries, so its fields may be shifted; quote fields with a delimiter, or, if the layout is right, add |all-rows to the sum and exclude totals with a condition"
     )]
     WiderEntry,
+    #[error(
+        "the amount and the next field read like one number with an unquoted comma; quote it, or, if the layout is right, add |all-rows to the sum and exclude totals with a condition"
+    )]
+    SplitAmount,
     #[error("the header has no column {0:?}; check the column's name, and the settings `delimiter` and `charset`")]
     NoSuchHeader(String),
     #[error("the header has the column {0:?} twice; give its number instead")]

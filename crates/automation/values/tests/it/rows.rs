@@ -98,8 +98,12 @@ fn rows_that_are_all_shifted_fail_if_their_numbers_show_it() {
         ("b", "a,b,c\nx,5,000,\n"),
         ("b", "a,b,c,\nx,5,000.00,fuel\n"),
         ("b", "a,b,c,\nx,5,000,fuel\n"),
+        ("a[c=D]", "a,b,c,\n5000.00,Acme, Inc,D\n10.00,Ann,D,\n"),
+        ("3[1=D]", "H,20270104\nD,Bob,5,000.00,fuel\n"),
     ] {
-        check(CSV, "", &format!("a=sum({column})"), file, "! line 2: the row has more columns than the header names");
+        let values = format!("a=sum({column})");
+        let error = crate::reading(CSV, "", &values).read(&mut file.as_bytes()).unwrap_err().to_string();
+        assert!(error.starts_with("line 2: ") && error.contains("|all-rows"), "{file}: {error}");
     }
     check(CSV, "", "a=sum(b)|all-rows", "a,b,c\nx,3,234.50,\n", "3");
     check(CSV, "", "a=sum(b)|all-rows", "a,b,c,\nx,3,234.50,fuel\n", "3");
@@ -114,7 +118,7 @@ fn a_lenient_reading_fails_uneven_rows_only_if_a_shift_can_change_the_sum() {
         ("a,b,c\nx,1,rent,\ny,4,fuel,\n", true, false),
         ("a,b,c\nx,1,234.50,\n", true, true),
         ("a,b,c,\nx,1,234.50,rent\n", true, true),
-        ("a,b,c,\nx,1,234.50,\n", true, false),
+        ("a,b,c,\nx,1.00,234.50,\n", true, false),
         ("a,b,c\nx,1,234.50,\ny,4,\n", false, false),
     ] {
         let mut remarks = flotilla_values::RowRemarks::lenient();
@@ -132,6 +136,7 @@ fn an_entry_that_is_wider_than_others_fails_if_its_amount_looks_shifted() {
         ("a=sum(3[2=D])", "Ann,D,10.00\nAcme, Inc,D,5000.00\n", 2),
         ("a=sum(b)", "a,b,c,d\nAnn,10.00,rent\nBob,5,000.00,fuel\n", 3),
         ("a=sum(2)", "Ann,10,rent\nBob,5,000,fuel\n", 2),
+        ("a=sum(1[3=D])", "10.00,Ann,D\n5000.00,Acme, Inc,D\n", 2),
         ("a=sum(3)", "Ann,1.25,10\nAcme, Inc,1.25,5000\n", 2),
     ] {
         check(CSV, "", values, file, &format!("! line {line}: the row has more columns than other entries"));
