@@ -179,3 +179,15 @@ fn a_restart_at_the_old_site_does_not_reopen_a_finished_file() {
     let common = [Site(Receiver::Host, Condition::RefusingTriggers), twin(1), Work];
     check(Flow::Triggers, &common, &[Work, decide(Verb::RetryFromStart)], &[decide(Verb::ItHappened), Work]);
 }
+
+#[test]
+fn a_file_that_only_the_old_site_has_rejected_reads_as_rejected() {
+    let mut world = crate::examples::world_of(Flow::Batch);
+    let at_new_site = [RESTORE, decide(Verb::Release), Work, LATE_FILES];
+    for action in [[twin(1), HoursPass(8), Work, SAVE, decide(Verb::Reject)].as_slice(), &at_new_site].concat() {
+        world.act(action);
+    }
+    assert!(world.row_of(1).unwrap().state.is_failure());
+    world.finish();
+    assert_eq!(world.ledger.violations, []);
+}

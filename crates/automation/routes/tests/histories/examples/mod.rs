@@ -33,7 +33,7 @@ const SWITCH: Action = Action::Recovery(Recovery::FromPresent(WayBack::PlannedSw
 pub(crate) const LATE_FILES: Action = Action::Recovery(Recovery::LateFiles { has_base: true, is_complete: true });
 const TRUST: Action = Action::Recovery(Recovery::TrustGuards);
 
-fn world_of(flow: Flow) -> World {
+pub(crate) fn world_of(flow: Flow) -> World {
     World::new(Setup {
         flow,
         formats: Release::newest(),

@@ -146,12 +146,16 @@ impl Sites<'_> {
         let reports = new_row.steps.iter().filter(|one| one.step == step && one.started_ms >= self.promoted_ms());
         let (holdings, attempts): (Vec<_>, Vec<_>) = reports.partition(|report| self.is_holding(report, old.id));
         let is_sent = new_row.names().iter().any(|name| {
-            matches!(name.place, NameScope::Site { delivery, sent_ms: Some(ms), .. }
-                if (delivery.event, delivery.step) == (old.id, step) && ms >= self.promoted_ms())
+            matches!(name.place, NameScope::Site { delivery, sent_ms: Some(_), .. }
+                if (delivery.event, delivery.step) == (old.id, step))
+        });
+        // The old site may have started the run again after this step had delivered.
+        let was_done = new_row.steps.iter().any(|one| {
+            one.step == step && one.is_of_delivery() && matches!(one.result, crate::StepResult::Succeeded { .. })
         });
         // Otherwise an earlier step may have ended the run.
         let is_reached = step == self.old.progress_of(old).step || !holdings.is_empty();
         let is_past = self.new.queue.events().get(&old.id).is_none_or(|new| new.next_step > step);
-        is_reached && is_past && attempts.is_empty() && !is_sent
+        is_reached && is_past && attempts.is_empty() && !is_sent && !(was_done && new_row.event == Some(old.id))
     }
 }

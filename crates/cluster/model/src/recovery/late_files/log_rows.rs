@@ -42,6 +42,12 @@ impl Planner<'_> {
                 if row.mark().is_none() && (sites.has_lost_its_name(old_row) || sites.has_ended_undelivered(old_row)) {
                     row.set_mark(old_row.mark().cloned());
                 }
+                // The old site's rejection bars a file that has passed its checks here, and waits for a schedule.
+                let is_barred = old.gate.is_refused(row.id) && old_row.state.is_failure() && !is_delivered_here;
+                if is_barred && row.is_left_to_later_run() && sites.new_runs.get(row.id).is_empty() {
+                    row.state = old_row.state;
+                    row.failure.clone_from(&old_row.failure);
+                }
                 if sites.accepts_all_changes() {
                     self.settle_mark(&mut row, old_row, new_row);
                 }

@@ -68,7 +68,9 @@ impl<'a> Sites<'a> {
             Some(row) => row.mark() == Some(&Undelivered::Gone),
             None => old.gate.is_unsent(own.transfer) && crate::gate::unshared_upload(self.new, new).is_some(),
         };
-        was_lost && self.new.runs.hold(new.id).is_some_and(|hold| hold.since_ms >= self.promoted_ms())
+        // The restore removes only the name that the old cluster knew.
+        let is_renamed = !crate::runs::is_in_folder(self.new, &new.account, &own.path, own.blob);
+        was_lost && self.new.runs.hold(new.id).is_some_and(|hold| is_renamed || hold.since_ms >= self.promoted_ms())
     }
 
     /// Whether the old cluster's run waits for a delivery that the new cluster has ended. Nothing would wake that run here.
@@ -158,6 +160,13 @@ impl<'a> Sites<'a> {
     pub(super) fn own_runs_of(&self, transfer: TransferId) -> impl Iterator<Item = &'a EventRecord> {
         let own = self.new_runs.get(transfer).iter().filter(|id| self.is_own_event(**id));
         own.filter_map(|id| self.new.queue.events().get(id))
+    }
+
+    /// Whether an attempt of the new cluster may have delivered one of the transfer's files.
+    pub(super) fn has_attempt_in_doubt(&self, transfer: TransferId) -> bool {
+        let mut events = self.new_runs.get(transfer).iter().filter_map(|id| self.new.queue.events().get(id));
+        events
+            .any(|event| matches!(event.state, EventState::OutcomeUnknown { .. }) && !self.is_held_by_promotion(event))
     }
 
     pub(super) fn start_of(&self, old: &EventRecord) -> LateEffect {

@@ -190,7 +190,7 @@ impl Planner<'_> {
         effects.extend(sites.own_runs_of(twin).map(doubt));
         let has_copy =
             successor.is_some() || remarks.contains(&LateRemark::ChangedAtBothSites) || self.names.has_leftover(id);
-        if sites.is_delivered_at_new(twin) {
+        if sites.is_delivered_at_new(twin) || sites.has_attempt_in_doubt(twin) {
             remarks.push(LateRemark::DeliveredAtBothSites);
         } else if !is_held && has_copy {
             remarks.push(LateRemark::CopyNotHeld);
