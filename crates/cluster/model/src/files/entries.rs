@@ -459,6 +459,17 @@ pub(crate) fn note_download(state: &mut State, account: &AccountName, path: &str
     });
 }
 
+pub(crate) fn forget_download(state: &mut State, account: &AccountName, path: &str) {
+    let at = state.place(account, path);
+    state.files.tree.change(&at.owner, |top| {
+        top.change(&at.path, |entry| {
+            if let Entry::File(file) = entry {
+                file.fetched_ms = None;
+            }
+        });
+    });
+}
+
 fn changed(former: &Properties, changes: &[(String, Option<String>)]) -> Properties {
     let mut properties = former.as_deref().cloned().unwrap_or_default();
     for (name, value) in changes {

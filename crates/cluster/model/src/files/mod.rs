@@ -63,8 +63,8 @@ pub use command::{
 pub use entries::plain_rename;
 pub(crate) use entries::route_renamed;
 pub(crate) use entries::{
-    add_folder, check_new_folder, check_room_of, date_folder, keeping, make_folder, note_download, remove_folder,
-    replace,
+    add_folder, check_new_folder, check_room_of, date_folder, forget_download, keeping, make_folder, note_download,
+    remove_folder, replace,
 };
 pub(crate) use expiries::{
     ExpiryKey, FileExpiry, count_expired_files, expire_after, expire_files, prolong_expiries, restore_expiry,

@@ -35,14 +35,18 @@ pub(crate) fn unshared_upload(state: &State, event: &EventRecord) -> Option<Tran
     awaiting_readers(state, event).filter(|_| only_reads).map(|own| own.transfer)
 }
 
-/// The file, and the digest of the shared folder in which it lies under its first name or a later one.
-fn find_in_share<'a>(state: &'a State, event: &EventRecord, own: &FileSubject) -> Option<(&'a FileRecord, u64)> {
+/// The file, its first name or a later one, and the digest of the shared folder in which that name lies.
+fn find_in_share<'a>(
+    state: &'a State,
+    event: &EventRecord,
+    own: &FileSubject,
+) -> Option<(&'a FileRecord, FilePath, u64)> {
     let names = state.transfer(own.transfer).into_iter().flat_map(|row| row.names());
     let later = names.filter(|name| matches!(&name.place, NameScope::Account(owner) if *owner == event.account));
     let find = |path: &FilePath| {
         let file = state.file(&event.account, path).filter(|file| file.blob == own.blob)?;
         let share = state.share_around(&event.account, path)?;
-        Some((file, digest_of_share(&share.owner, &share.path)))
+        Some((file, path.clone(), digest_of_share(&share.owner, &share.path)))
     };
     [&own.path].into_iter().chain(later.map(|name| &name.path)).find_map(find)
 }
@@ -71,10 +75,14 @@ pub(crate) fn note_readable_upload(state: &mut State, event: &EventRecord) {
     if has_passed_checks(state, event.id) {
         super::note_checks(state, event, u32::MAX);
     }
-    let found = find_in_share(state, event, own).filter(|(file, _)| !is_withheld_from_others(state, file, None));
+    let found = find_in_share(state, event, own).filter(|(file, ..)| !is_withheld_from_others(state, file, None));
     // A restore of late files ends the run before it removes a file that the old site has overwritten or continued.
     let is_gone = state.transfer(own.transfer).is_some_and(|row| row.mark().is_some() || row.continued_by().is_some());
-    let Some((_, digest)) = found.filter(|_| !is_gone) else { return };
+    let Some((record, path, digest)) = found.filter(|_| !is_gone) else { return };
+    // Only the sender can have downloaded the file so far.
+    if record.fetched_ms.is_some() {
+        crate::files::forget_download(state, &event.account, path.as_str());
+    }
 
     let file = own.transfer;
     let step = event.route.steps.len() as u32;

@@ -205,6 +205,19 @@ fn a_checked_upload_is_delivered_if_the_owner_downloads_it_and_clears_it_away() 
 }
 
 #[test]
+fn a_members_download_before_the_check_delivers_nothing() {
+    let mut state = sharing(Vec::new());
+    let checks = route("b", "file.received", vec![action(ActionKind::Guard)]);
+    apply(&mut state, [schedule("out", vec![send()]), checks, stored("b", "payments/x.part", 1, 1)]);
+    apply(&mut state, [download("b", "payments/x.part"), relocate("b", "payments/x.part", "payments/x")]);
+    let id = claimed(&mut state, 1, 1)[0];
+    guard(&mut state, id);
+    ended(&mut state, id, WorkEnd::Done);
+    apply(&mut state, [remove("a", "out/x")]);
+    assert_eq!((reported(&state), is_skipped(&state)), (ENDED, true));
+}
+
+#[test]
 fn a_members_own_download_delivers_nothing() {
     let mut state = checked_for_owner("out", "payments/x");
     apply(&mut state, [download("b", "payments/x"), remove("a", "out/x")]);
