@@ -1,25 +1,47 @@
 //! A member's checked file that the owner of a shared folder downloads and clears away, instead of leaving it to a run.
 
+use super::verdicts::mark_if_uncollected;
 use super::{awaits_owner, has_entered_share};
+use crate::expectations::ResumedDownloads;
 use crate::files::{FileRecord, Walk, shares_folder};
 use crate::formats::Feature;
+use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath};
 use crate::reconciliation::{self, is_left_to, uploader_of};
 use crate::state::State;
 use crate::{outcomes, runs};
 
-/// Whether the file is readable in the account's own folder, and still waits for a run of that account. `path` may be a folder above it.
+fn sender_of(state: &State, file: TransferId) -> Option<&AccountName> {
+    uploader_of(state, file).or_else(|| state.gate.standings.get(&file)?.sender.as_ref())
+}
+
+/// Whether a member's file waits for a run of its folder's owner. The member has uploaded it there, or a step has shared it.
+pub(super) fn is_left_to_owner(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
+    let owner = state.owner_of(account, path.as_str());
+    let is_shared_by_step = || {
+        has_entered_share(state, file)
+            && sender_of(state, file).is_some_and(|sender| *sender != owner)
+            && awaits_owner(state, account, path, file)
+    };
+    is_left_to(state, &owner, file) || is_shared_by_step()
+}
+
+/// Whether the file is readable in the account's own folder, and still waits for a run of that account.
 fn is_ready_for_owner(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
     has_entered_share(state, file.transfer)
-        && is_left_to(state, account, file.transfer)
+        && is_left_to_owner(state, account, path, file.transfer)
         && state.owner_of(account, path.as_str()) == *account
         && !state.gate.has_bar(file.transfer)
         && state.queue.events_of_contents(file.blob).next().is_none()
         && runs::contents_selected_by_others(state, account).all(|blob| blob != file.blob)
 }
 
+fn is_downloaded(state: &State, account: &AccountName, file: &FileRecord) -> bool {
+    file.fetched_ms.is_some() || ResumedDownloads::of(state, account).completed_ms(file.transfer, file.sha256).is_some()
+}
+
 pub(super) fn is_taken_by_download(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
-    file.fetched_ms.is_some() && is_ready_for_owner(state, account, path, file)
+    is_ready_for_owner(state, account, path, file) && is_downloaded(state, account, file)
 }
 
 pub(super) fn note_taken(state: &mut State, owner: &AccountName, file: &FileRecord) {
@@ -29,29 +51,40 @@ pub(super) fn note_taken(state: &mut State, owner: &AccountName, file: &FileReco
 
 /// Follows a partner's rename of a file, or of its folder.
 pub(crate) fn note_filing(state: &mut State, account: &AccountName, from: &FilePath, to: &FilePath, file: &FileRecord) {
-    if is_taken_by_download(state, account, from, file) && !awaits_owner(state, account, to, file.transfer) {
+    if state.partners.groups().is_empty() || awaits_owner(state, account, to, file.transfer) {
+        return;
+    }
+    if is_taken_by_download(state, account, from, file) {
         note_taken(state, account, file);
+    } else if has_entered_share(state, file.transfer) {
+        mark_if_uncollected(state, account, from, file);
     }
 }
 
 /// Whether a member only reads back its own upload, which the owner has yet to take.
 pub(crate) fn is_read_back(state: &State, account: &AccountName, path: &str) -> bool {
-    let owner = state.owner_of(account, path);
-    let is_own_upload = |file: &FileRecord| {
-        uploader_of(state, file.transfer) == Some(account) && is_left_to(state, &owner, file.transfer)
+    let is_own_upload = |path: FilePath| {
+        let file = state.file(account, &path).map(|file| file.transfer);
+        file.is_some_and(|file| {
+            sender_of(state, file) == Some(account) && is_left_to_owner(state, account, &path, file)
+        })
     };
-    owner != *account
+    state.owner_of(account, path) != *account
         && state.formats().has(Feature::BalancedDays)
-        && FilePath::parse(path).is_ok_and(|path| state.file(account, &path).is_some_and(is_own_upload))
+        && FilePath::parse(path).is_ok_and(is_own_upload)
 }
 
 /// Whether a download that is not on record yet would change the effect of removing this entry, or of renaming it `to` another path.
 pub fn depends_on_download(state: &State, account: &AccountName, path: &FilePath, to: Option<&FilePath>) -> bool {
-    let is_undecided = |file: &FileRecord| file.fetched_ms.is_none() && is_ready_for_owner(state, account, path, file);
+    let is_undecided = |path: &FilePath, file: &FileRecord| {
+        is_ready_for_owner(state, account, path, file) && !is_downloaded(state, account, file)
+    };
     let Some(entry) = state.entry(account, path.as_str()).filter(|_| shares_folder(state, account)) else {
         return false;
     };
     let mut below = entry.folder().into_iter().flat_map(|folder| Walk::of(folder).files()).take(state.limits.run_files);
     let stays = |file: &FileRecord| to.is_some_and(|to| awaits_owner(state, account, to, file.transfer));
-    entry.file().is_some_and(|file| is_undecided(file) && !stays(file)) || below.any(|(_, file)| is_undecided(file))
+    entry.file().is_some_and(|file| is_undecided(path, file) && !stays(file))
+        || below
+            .any(|(rest, file)| FilePath::parse(&format!("{path}/{rest}")).is_ok_and(|path| is_undecided(&path, file)))
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::downloads::{is_taken_by_download, note_taken};
+use super::downloads::{is_left_to_owner, is_taken_by_download, note_taken};
 use super::later_runs::awaits_owner;
 use super::lost_periods::is_unaccounted;
 use super::shares::awaited_sharing;
@@ -194,10 +194,10 @@ fn awaits_sharing(state: &State, account: &AccountName, path: &FilePath, file: T
 }
 
 /// Marks a member's file that loses the name under which a run of the shared folder's owner was going to find it.
-fn mark_if_uncollected(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) {
+pub(super) fn mark_if_uncollected(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) {
     let owner = state.owner_of(account, path.as_str());
     let only_checks = |run: &EventRecord| passing_steps(&run.route.steps).next().is_none();
-    let is_lost = (owner != *account || crate::reconciliation::is_left_to(state, &owner, file.transfer))
+    let is_lost = (owner != *account || is_left_to_owner(state, account, path, file.transfer))
         && file.length > 0
         && awaits_owner(state, account, path, file.transfer)
         && !state.gate.is_refused(file.transfer)
@@ -295,14 +295,14 @@ pub(crate) fn withdraw_folder(
         let is_in_share = state.share_around(account, path).is_some();
         let mut files = Vec::new();
         for (below, file) in Walk::of(folder).files() {
-            if is_taken_by_download(state, account, path, file) {
+            let is_watched = is_in_share || state.gate.standings.contains(&file.transfer);
+            let name = is_watched.then(|| FilePath::parse(&format!("{path}/{below}")).ok()).flatten();
+            if name.as_ref().is_some_and(|name| is_taken_by_download(state, account, name, file)) {
                 note_taken(state, account, file);
                 continue;
             }
             withdraw(state, account, path, file);
-            if is_in_share || state.gate.standings.contains(&file.transfer) {
-                files.extend(FilePath::parse(&format!("{path}/{below}")).ok().map(|path| (path, file)));
-            }
+            files.extend(name.map(|name| (name, file)));
         }
         mark_if_awaited(state, account, &files, &Undelivered::Gone);
         return Ok(());

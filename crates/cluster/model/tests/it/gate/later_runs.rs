@@ -3,6 +3,7 @@
 use flotilla_model::gate::depends_on_download;
 use flotilla_model::outcomes::FileOutcome::{Accepted, Failed, Held, Rejected};
 use flotilla_model::reconciliation::{Reconciler, Reconciliation, ReconciliationScope};
+use flotilla_model::{Activity, ActivityFile, DownloadedFile};
 
 use super::reconciliation::{counts, decide};
 use super::shares::{finishes, place, sharing};
@@ -201,6 +202,57 @@ fn a_checked_upload_is_delivered_if_the_owner_downloads_it_and_clears_it_away() 
         assert_eq!(depends(&state), [false; 2]);
         apply(&mut state, [clearing]);
         assert_eq!((answered(&mut state), reported(&state), is_skipped(&state)), (vec![Accepted], DELIVERED, false));
+    }
+}
+
+/// A step of the member `b` has moved its checked upload into the shared folder, where it waits for the owner's schedule.
+fn shared_by_step() -> State {
+    let mut state = sharing(Vec::new());
+    let steps = guarded_with(step(ActionKind::Move, r#""folder":"payments""#));
+    apply(&mut state, [schedule("out", vec![send()]), route("b", "file.received", steps), answer_route("b")]);
+    apply(&mut state, [stored("b", "x", 1, 1)]);
+    let id = claimed(&mut state, 1, 1)[0];
+    guard(&mut state, id);
+    assert!(finishes(&mut state, id, &[place(&["payments/x"], true)]));
+    assert_eq!(answered(&mut state), []);
+    state
+}
+
+#[test]
+fn a_payment_that_a_step_has_shared_is_answered_by_the_owners_download() {
+    for (reader, file, outcome, counts) in [("a", "out/x", Accepted, DELIVERED), ("b", "payments/x", Failed, ENDED)] {
+        let mut state = shared_by_step();
+        assert!(depends_on_download(&state, &name("a"), &path("out/x"), None));
+        apply(&mut state, [download(reader, file), remove("a", "out/x")]);
+        assert_eq!((answered(&mut state), is_skipped(&state)), (vec![outcome], outcome == Failed), "{reader}");
+        assert_eq!(reported(&state), counts, "{reader}");
+    }
+}
+
+#[test]
+fn the_owners_download_counts_if_its_parts_cover_the_file() {
+    for (resumed_at, outcome) in [(1, Accepted), (2, Failed)] {
+        let mut state = checked_for_owner("out", "payments/x");
+        let file = state.file(&name("a"), &path("out/x")).unwrap();
+        let contents = DownloadedFile { transfer: file.transfer, length: file.length, sha256: file.sha256 };
+        let part = |start: u64, end: u64| Activity {
+            bytes: end - start,
+            fetched: None,
+            file: Some(Box::new(ActivityFile { start, ..contents.recorded() })),
+            ..crate::activity::downloaded("a", "out/x", 1, CREATED_MS)
+        };
+        let rows = vec![part(0, 1), part(resumed_at, contents.length)];
+        apply(&mut state, [RecordActivity { rows, now_ms: CREATED_MS }.into(), remove("a", "out/x")]);
+        assert_eq!(answered(&mut state), [outcome], "{resumed_at}");
+    }
+}
+
+#[test]
+fn a_checked_upload_that_is_moved_out_of_the_owners_reach_is_skipped() {
+    for rename in [relocate("b", "payments/in/x", "drafts/x"), relocate("a", "out/in", "done")] {
+        let mut state = checked_for_owner("out/in", "payments/in/x");
+        apply(&mut state, [rename]);
+        assert_eq!((reported(&state), is_skipped(&state)), (ENDED, true));
     }
 }
 
