@@ -128,6 +128,7 @@ impl Download {
             lowest_offset: u64::MAX,
             sent_ranges: ReadRanges::default(),
             delivery: None,
+            is_complete: false,
         };
         // The task ends with the file's CLOSE or with the session.
         partner.shared.port.tasks.spawn(reading.run(Arc::clone(&queue)));
@@ -169,6 +170,8 @@ struct DownloadTask {
     lowest_offset: u64,
     sent_ranges: ReadRanges,
     delivery: Option<TrackedDownload>,
+    /// Whether every byte has been sent, and that has been recorded.
+    is_complete: bool,
 }
 
 impl DownloadTask {
@@ -187,7 +190,7 @@ impl DownloadTask {
 
     async fn answer(&mut self, id: u32, offset: u64, length: u32) {
         let caller = self.permit.caller();
-        if self.delivery.is_none() {
+        if self.delivery.is_none() && !self.is_complete {
             let file = &self.record;
             self.delivery = Some(TrackedDownload::new(caller, self.permit.path(), file.length, file));
         }
@@ -214,11 +217,15 @@ impl DownloadTask {
         }
     }
 
-    /// Counts each byte once.
+    /// Counts each byte once. A whole download is recorded immediately, because a client may delete the file before it closes it.
     fn sent(&mut self, offset: u64, length: usize) {
         let new_bytes = self.sent_ranges.add(offset..offset + length as u64);
         if let Some(delivery) = &mut self.delivery {
             delivery.sent(new_bytes as usize);
+        }
+        if self.sent_ranges.covers(self.record.length) {
+            self.is_complete = true;
+            self.delivery = None;
         }
     }
 

@@ -30,6 +30,11 @@ impl ReadRanges {
         self.ranges.insert(first, joined);
         new_bytes
     }
+
+    /// Whether every byte of a file with this length has been read.
+    pub(crate) fn covers(&self, length: u64) -> bool {
+        self.ranges.first().is_some_and(|range| range.start == 0 && range.end >= length)
+    }
 }
 
 #[cfg(test)]
@@ -45,6 +50,15 @@ mod tests {
             assert_eq!(ranges.add(read.clone()), new_bytes, "{read:?}");
         }
         assert_eq!(ranges.ranges.len(), 1);
+    }
+
+    #[test]
+    fn a_file_is_covered_only_when_its_last_gap_is_read() {
+        let mut ranges = ReadRanges::default();
+        for (read, is_covered) in [(5..10, false), (0..4, false), (4..5, true)] {
+            ranges.add(read);
+            assert_eq!(ranges.covers(10), is_covered);
+        }
     }
 
     #[test]
