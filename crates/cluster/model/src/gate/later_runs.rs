@@ -56,16 +56,24 @@ pub(super) fn present_names<'a>(state: &'a State, account: &AccountName, file: &
     later.chain([&file.path]).filter(|path| runs::is_in_folder(state, account, path, file.blob)).collect()
 }
 
-/// Marks the upload of a completed run if its sender has taken it from the schedule that would have shared it.
+/// Marks the upload of a completed run if its sender has taken it from the schedule that would have delivered or shared it.
 pub(crate) fn note_stranded_upload(state: &mut State, event: &EventRecord) {
-    let Some(own) = event.file().filter(|_| !state.partners.groups().is_empty()) else { return };
+    let Some(own) = event.file() else { return };
     let account = &event.account;
     let file = own.transfer;
     let is_on_its_way =
         |path: &FilePath| state.share_around(account, path).is_some() || is_awaited_at(state, account, path, file);
+    let was_for_sharing =
+        || awaited_sharing(state, account, file, std::slice::from_ref(&own.path), None) == Some(ShareOutlook::Certain);
+    let was_for_delivery = || {
+        state.formats().has(Feature::BalancedDays)
+            && wait_for_run(state, account, &own.path).is_some()
+            && !event.route.steps.iter().any(|step| matches!(step.kind(), "delete" | "afterwards"))
+            && state.queue.events_of_contents(own.blob).next().is_none()
+    };
     let is_stranded = state.gate.is_unsent(file)
         && passing_steps(&event.route.steps).next().is_none()
-        && awaited_sharing(state, account, file, std::slice::from_ref(&own.path), None) == Some(ShareOutlook::Certain)
+        && (was_for_sharing() || was_for_delivery())
         && matches!(state.runs.work_files(event).as_slice(), [one] if one.file == *own)
         && !present_names(state, account, own).into_iter().any(is_on_its_way)
         && runs::contents_selected_by_others(state, account).all(|blob| blob != own.blob);

@@ -3,7 +3,7 @@
 use flotilla_model::gate::depends_on_download;
 use flotilla_model::outcomes::FileOutcome::{Accepted, Failed, Held, Rejected};
 use flotilla_model::reconciliation::{Reconciler, Reconciliation, ReconciliationScope};
-use flotilla_model::{Activity, ActivityFile, DownloadedFile};
+use flotilla_model::{Activity, ActivityFile, DownloadedFile, UndeliveredKind};
 
 use super::reconciliation::{counts, decide};
 use super::shares::{finishes, place, sharing};
@@ -109,6 +109,20 @@ fn a_file_that_its_schedule_can_no_longer_share_is_skipped() {
             assert!(is_skipped(&state), "{kind:?}");
             assert_eq!(reported(&state), ENDED, "{kind:?}");
         }
+    }
+}
+
+#[test]
+fn a_held_file_that_leaves_its_schedules_folder_is_skipped_after_its_release() {
+    for (target, is_stranded) in [("drafts/x", true), ("other", false)] {
+        let mut state = cluster(guarded_with(action(ActionKind::Hold)));
+        apply(&mut state, [schedule("", vec![send()])]);
+        let id = payment(&mut state, 1);
+        holds(&mut state, id, "large");
+        apply(&mut state, [relocate("a", "pay1", target)]);
+        assert!(release(&mut state, id, 0));
+        ended(&mut state, id, WorkEnd::Done);
+        assert_eq!(upload(&state).marked_as() == Some(UndeliveredKind::DeliverySkipped), is_stranded, "{target}");
     }
 }
 
