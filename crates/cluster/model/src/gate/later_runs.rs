@@ -119,10 +119,17 @@ pub(super) fn doubles_shared_copy(
     let later_names = upload.into_iter().flat_map(|row| row.names()).map(|name| &name.path);
     let mut names =
         later_names.chain(upload.map(|row| &row.path)).chain(runs().filter_map(|run| Some(&run.file()?.path)));
-    let lies_there =
-        is_payment && names.any(|path| is_in_share(path) && runs::is_in_folder(state, account, path, file.blob));
+    // The gate has no record of a partner's own copy or move, and a reader may have collected and deleted that file.
+    let was_readable = is_sender && state.gate.has_passed_guard(file.transfer);
+    let is_lost = upload.is_some_and(|row| row.mark() == Some(&Undelivered::Gone));
+    let may_be_collected =
+        |path: &FilePath| (was_readable && !is_lost) || runs::is_in_folder(state, account, path, file.blob);
+    let has_been_there = is_payment && names.any(|path| is_in_share(path) && may_be_collected(path));
+    let has_unknown_names =
+        was_readable && state.transfer(file.transfer).is_none() && state.gate.is_unsent(file.transfer);
     (has_entered && is_sender)
-        || lies_there
+        || has_been_there
+        || has_unknown_names
         || state.queue.events_of_contents(file.blob).any(will_share)
         || (awaited_sharing(state, account, file.transfer, std::slice::from_ref(from), None).is_some()
             && keeps_contents())

@@ -40,9 +40,8 @@ fn an_upload_that_is_overwritten_before_anybody_could_read_it_says_so() {
     }
 }
 
-/// Whether the sender's copy, and its rename, are refused. Any other rejection fails the test.
-fn refusals(state: &State, from: &str, to: &str) -> [bool; 2] {
-    let copy = CopyEntry {
+fn copy(from: &str, to: &str) -> Command {
+    Command::Files(CopyEntry(CopyEntry {
         account: name("a"),
         from: path(from),
         to: path(to),
@@ -50,8 +49,12 @@ fn refusals(state: &State, from: &str, to: &str) -> [bool; 2] {
         is_shallow: false,
         now_ms: CREATED_MS,
         source_sha256: None,
-    };
-    let commands = [Command::Files(CopyEntry(copy)), crate::folders::relocate("a", from, to)];
+    }))
+}
+
+/// Whether the sender's copy, and its rename, are refused. Any other rejection fails the test.
+fn refusals(state: &State, from: &str, to: &str) -> [bool; 2] {
+    let commands = [copy(from, to), crate::folders::relocate("a", from, to)];
     commands.map(|command| match state.clone().apply(&command) {
         Ok(_) => false,
         Err(Rejection::Files(SharedAgain { .. })) => true,
@@ -106,6 +109,15 @@ fn a_sender_does_not_share_a_payment_that_a_step_shares() {
     let steps = vec![action(ActionKind::Schedule), action(ActionKind::Select), share];
     apply(&mut state, [route("a", "file.scheduled.s", steps)]);
     assert_eq!(refusals(&state, "pay1", "out/y"), [true, false]);
+}
+
+#[test]
+fn a_sender_does_not_share_a_payment_again_after_its_copy_was_collected() {
+    let mut state = guarded_share();
+    judged_upload(&mut state, "pay1", 1);
+    let collection = RemoveFile { account: name("a"), path: path("out/x"), expected: None };
+    apply(&mut state, [copy("pay1", "out/x"), Command::Files(collection)]);
+    assert_eq!(refusals(&state, "pay1", "out/y"), [true, true]);
 }
 
 #[test]
