@@ -3,7 +3,7 @@
 use flotilla_model::gate::depends_on_download;
 use flotilla_model::outcomes::FileOutcome::{Accepted, Failed, Held, Rejected};
 use flotilla_model::reconciliation::{Reconciler, Reconciliation, ReconciliationScope};
-use flotilla_model::{Activity, ActivityFile, DownloadedFile, UndeliveredKind};
+use flotilla_model::{Activity, ActivityFile, DownloadedFile};
 
 use super::reconciliation::{counts, decide};
 use super::shares::{finishes, place, sharing};
@@ -122,7 +122,7 @@ fn a_held_file_that_leaves_its_schedules_folder_is_skipped_after_its_release() {
         apply(&mut state, [relocate("a", "pay1", target)]);
         assert!(release(&mut state, id, 0));
         ended(&mut state, id, WorkEnd::Done);
-        assert_eq!(upload(&state).marked_as() == Some(UndeliveredKind::DeliverySkipped), is_stranded, "{target}");
+        assert_eq!(is_skipped(&state), is_stranded, "{target}");
     }
 }
 
