@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, ErrorKind};
 use std::ops::Range;
-use std::os::fd::OwnedFd;
+use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -129,8 +129,10 @@ fn explain(path: &str, error: &io::Error) -> SiteError {
     }
 }
 
-fn ownership(stat: &Stat) -> crate::FileOwnership {
-    crate::FileOwnership::new(stat.st_uid, stat.st_gid, stat.st_mode)
+fn ownership(folder: &OwnedFd, name: &str, stat: &Stat) -> crate::FileOwnership {
+    // No call reads an attribute relative to an open folder.
+    let path = Path::new("/proc/self/fd").join(folder.as_raw_fd().to_string()).join(on_disk(name));
+    crate::FileOwnership::new(stat.st_uid, stat.st_gid, stat.st_mode).with_acl_of(&path)
 }
 
 fn describe(path: &str, stat: &Stat) -> Option<RemoteFile> {
@@ -169,7 +171,7 @@ impl SiteProtocol for NodeFolder {
             self.at(folder, |parent, name| {
                 let folder = descend(parent, name)?;
                 let mut entries = FolderEntries::default();
-                entries.ownerships.insert(".".to_owned(), ownership(&fs::fstat(&folder)?));
+                entries.ownerships.insert(".".to_owned(), ownership(&folder, ".", &fs::fstat(&folder)?));
                 for (count, entry) in Dir::read_from(&folder)?.enumerate() {
                     if let Err(error) = check_count(count) {
                         return Ok(Err(error));
@@ -180,13 +182,13 @@ impl SiteProtocol for NodeFolder {
                         Err(Errno::NOENT) => continue,
                         Err(error) => format!("the node cannot examine it: {error}"),
                         Ok(stat) if FileType::from_raw_mode(stat.st_mode).is_dir() => {
-                            entries.ownerships.insert(name.clone(), ownership(&stat));
+                            entries.ownerships.insert(name.clone(), ownership(&folder, &name, &stat));
                             entries.folders.push(name);
                             continue;
                         }
                         Ok(stat) => match describe(&name, &stat) {
                             Some(file) => {
-                                let mut owned = ownership(&stat);
+                                let mut owned = ownership(&folder, &name, &stat);
                                 owned.is_hard_link = stat.st_nlink > 1;
                                 entries.ownerships.insert(name, owned);
                                 entries.files.push(file);

@@ -1,6 +1,10 @@
 //! Tells the hard links of backups and snapshots from those that would give a partner another user's file, and finds the
 //! entries that the old server keeps from the partner.
 
+use std::path::Path;
+
+use rustix::io::Errno;
+
 const NAME_CHARACTERS_MAX: usize = 64;
 const GROUP_READS: u32 = 0o040;
 const OTHERS_READ: u32 = 0o004;
@@ -18,6 +22,8 @@ pub struct OldUser {
     pub groups: Vec<String>,
     /// The names are only a guess.
     pub is_assumed: bool,
+    /// The partner may be in other groups too.
+    pub has_unknown_groups: bool,
     /// The partner's top folder.
     pub home: String,
     /// `Access.trustOldServers`: an entry is left out only if it cannot be the partner's.
@@ -30,7 +36,14 @@ pub struct FileOwnership {
     owner: String,
     group: String,
     mode: u32,
+    has_acl: bool,
     pub(crate) is_hard_link: bool,
+}
+
+/// Whether an access control list may overrule the entry's mode. Follows no link.
+pub fn has_acl(path: &Path) -> bool {
+    let answer = rustix::fs::lgetxattr(path, "system.posix_acl_access", &mut [0_u8; 1][..]);
+    !matches!(answer, Err(Errno::NODATA | Errno::NOTSUP | Errno::NOENT))
 }
 
 fn is_root(name: &str) -> bool {
@@ -55,7 +68,13 @@ impl OldUser {
         // A listing could show such a name as the id of another user.
         let assumed = Some(account.to_owned()).filter(|name| name.parse::<u32>().is_err());
         let or_account = |list: Vec<String>| if list.is_empty() { Vec::from_iter(assumed.clone()) } else { list };
-        Self { is_assumed: names.is_empty(), names: or_account(names), groups: or_account(groups), ..Self::default() }
+        Self {
+            is_assumed: names.is_empty(),
+            has_unknown_groups: groups.is_empty(),
+            names: or_account(names),
+            groups: or_account(groups),
+            ..Self::default()
+        }
     }
 
     /// Adds the owner of the partner's top folder to assumed names, unless that is root, as in a chroot, or the partner may be
@@ -75,7 +94,11 @@ impl OldUser {
 
 impl FileOwnership {
     pub fn new(user_id: u32, group_id: u32, mode: u32) -> Self {
-        Self { owner: user_id.to_string(), group: group_id.to_string(), mode, is_hard_link: false }
+        Self { owner: user_id.to_string(), group: group_id.to_string(), mode, has_acl: false, is_hard_link: false }
+    }
+
+    pub fn with_acl_of(self, path: &Path) -> Self {
+        Self { has_acl: has_acl(path), ..self }
     }
 
     /// Reads a line of `ls -l`, if it describes the listed folder, an entry that may be private, or a file with several names.
@@ -91,7 +114,8 @@ impl FileOwnership {
         let is_set = |right: u8| u32::from(right.is_ascii_lowercase());
         let mode = rights.bytes().skip(1).take(9).fold(0, |mode, right| (mode << 1) | is_set(right));
         let mode = if is_folder { mode | FOLDER } else { mode };
-        let is_open = lets_read(mode, UserClass::Group) && lets_read(mode, UserClass::Others);
+        let has_acl = rights.get(10..) == Some("+");
+        let is_open = !has_acl && lets_read(mode, UserClass::Group) && lets_read(mode, UserClass::Others);
         let may_be_private = rights.starts_with(['-', 'd']) && rights.len() >= 10 && !is_open;
         let is_wanted = is_hard_link || may_be_private || (is_folder && text.ends_with(" ."));
         if !is_wanted {
@@ -99,7 +123,7 @@ impl FileOwnership {
         }
         let owner = columns.next()?.chars().take(NAME_CHARACTERS_MAX).collect();
         let group = columns.next()?.chars().take(NAME_CHARACTERS_MAX).collect();
-        Some(Box::new(Self { owner, group, mode, is_hard_link }))
+        Some(Box::new(Self { owner, group, mode, has_acl, is_hard_link }))
     }
 
     pub(crate) fn belongs_to_root(&self) -> bool {
@@ -121,13 +145,20 @@ impl FileOwnership {
         {
             return true;
         }
+        if self.has_acl {
+            return false;
+        }
         if user.groups.contains(&self.group) {
             return lets_read(self.mode, UserClass::Group);
         }
         // The partner is the owner of a closed folder, or in its group.
         let has_same_users =
             closed.is_some_and(|folder| folder.group == self.group && (has_same_owner || is_root(&folder.owner)));
-        lets_read(self.mode, UserClass::Others) || (has_same_users && lets_read(self.mode, UserClass::Group))
+        if lets_read(self.mode, UserClass::Group) {
+            return has_same_users || lets_read(self.mode, UserClass::Others);
+        }
+        // A mode such as 604 shuts out the members of the group.
+        lets_read(self.mode, UserClass::Others) && !user.has_unknown_groups
     }
 
     /// Whether no user who could have made this entry is the partner.
@@ -144,11 +175,12 @@ impl FileOwnership {
         let is_private = !self.is_open_to(user, folder) && (!user.trusts_server || self.is_foreign_in(folder));
         is_private.then(|| {
             format!(
-                "it belongs to {}:{} with the mode {:03o}, so the partner may not be allowed to read it; change that or exclude it, \
+                "it belongs to {}:{} with the mode {:03o}{}, so the partner may not be allowed to read it; change that or exclude it, \
                  or name the partner's user or group in the variable old_user or old_groups",
                 self.owner,
                 self.group,
-                self.mode & 0o777
+                self.mode & 0o777,
+                if self.has_acl { " and an access control list" } else { "" }
             )
         })
     }
@@ -204,6 +236,8 @@ mod tests {
             ("-rw------- 1 bob bob", "", true, false),
             ("-rw--w--w- 1 root root", "drwxr-xr-x 2 root root", true, false),
             ("-rw----r-- 1 root sftp", "drwxr-xr-x 2 root root", true, false),
+            ("-rw-r--r--+ 1 erp erp", "drwxr-xr-x 2 root root", true, false),
+            ("-rw-r--r--+ 1 ann ann", "drwxr-xr-x 2 root root", false, false),
             ("drwxr-xr-T 2 0 0", "drwxr-xr-x 2 0 0", true, false),
             ("-rw------- 1 root root", "drwxr-xr-x 2 root root", true, true),
             ("-rw-r----- 1 erp sftp", "drwx------ 2 ann ann", false, false),
@@ -217,6 +251,13 @@ mod tests {
             let verdicts = (problem(ann(false)).is_some(), problem(ann(true)).is_some());
             assert_eq!(verdicts, (is_doubted, is_foreign), "{entry} in {folder}");
         }
+    }
+
+    #[test]
+    fn a_mode_that_shuts_out_a_group_proves_nothing_while_the_groups_are_unknown() {
+        let entry = listed("-rw----r-- 1 erp guests", "a").unwrap();
+        assert_eq!(entry.privacy_problem(&ann(false), None), None);
+        assert!(entry.privacy_problem(&OldUser::new("ann", Vec::new(), Vec::new()), None).is_some());
     }
 
     #[test]

@@ -213,8 +213,8 @@ pub(super) fn of_folder(root: &Path, selection: Selection) -> Result<SourceTree>
             let name = entry.file_name();
             let origin = format!("{folder}{}{}", if folder.is_empty() { "" } else { "/" }, name.to_string_lossy());
             let facts = entry.metadata();
-            let privacy_problem =
-                facts.as_ref().ok().and_then(|facts| ownership(facts).privacy_problem(&user, of_folder.as_ref()));
+            let owned = facts.as_ref().ok().map(|facts| ownership(facts).with_acl_of(&entry.path()));
+            let privacy_problem = owned.and_then(|owned| owned.privacy_problem(&user, of_folder.as_ref()));
             match facts {
                 _ if name.to_str().is_none() => {
                     tree.leave_out(&origin, "the name is not UTF-8; convert it, for example with convmv")

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use flotilla_importer::openssh::{HostEntry, HostEntryKind, HostFiles, read_host_file};
+use flotilla_sites::has_acl;
 use rustix::fs::{Mode, OFlags};
-use rustix::io::Errno;
 
 use crate::exit::{USAGE, coded};
 
@@ -55,11 +55,6 @@ impl HostFolder {
     fn local(&self, path: &str) -> PathBuf {
         self.root.join(path.trim_start_matches('/'))
     }
-}
-
-fn has_acl(path: &Path) -> bool {
-    let answer = rustix::fs::lgetxattr(path, "system.posix_acl_access", &mut [0_u8; 1][..]);
-    !matches!(answer, Err(Errno::NODATA | Errno::NOTSUP | Errno::NOENT))
 }
 
 fn text_of(name: OsString) -> io::Result<String> {
