@@ -18,6 +18,7 @@ const FOLDER: u32 = 0o040_000;
 /// The partner's Unix user at the old server. Listings show either names or numbers, so each list may have both.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OldUser {
+    pub account: String,
     pub names: Vec<String>,
     pub groups: Vec<String>,
     /// The names are only a guess.
@@ -69,6 +70,7 @@ impl OldUser {
         let assumed = Some(account.to_owned()).filter(|name| name.parse::<u32>().is_err());
         let or_account = |list: Vec<String>| if list.is_empty() { Vec::from_iter(assumed.clone()) } else { list };
         Self {
+            account: account.to_owned(),
             is_assumed: names.is_empty(),
             has_unknown_groups: groups.is_empty(),
             names: or_account(names),
@@ -173,14 +175,19 @@ impl FileOwnership {
     /// The reason to leave this entry of `folder` out, if the old server may keep it from the partner.
     pub fn privacy_problem(&self, user: &OldUser, folder: Option<&Self>) -> Option<String> {
         let is_private = !self.is_open_to(user, folder) && (!user.trusts_server || self.is_foreign_in(folder));
+        let list = if self.has_acl { " and an access control list" } else { "" };
+        let variables = if self.has_acl {
+            "user in the variable old_user"
+        } else {
+            "user or group in the variable old_user or old_groups"
+        };
         is_private.then(|| {
             format!(
-                "it belongs to {}:{} with the mode {:03o}{}, so the partner may not be allowed to read it; change that or exclude it, \
-                 or name the partner's user or group in the variable old_user or old_groups",
+                "it belongs to {}:{} with the mode {:03o}{list}, so the partner may not be allowed to read it; change that or exclude it, \
+                 or name the partner's {variables}",
                 self.owner,
                 self.group,
-                self.mode & 0o777,
-                if self.has_acl { " and an access control list" } else { "" }
+                self.mode & 0o777
             )
         })
     }

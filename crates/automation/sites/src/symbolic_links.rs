@@ -65,6 +65,13 @@ impl Session {
         self
     }
 
+    /// The server applies the partner's rights to the partner's own login.
+    fn is_own_login(&self) -> bool {
+        let user = &self.old_user;
+        let is_own = |login: &String| user.names.contains(login) || (user.is_assumed && user.account == *login);
+        self.settings().user.as_ref().is_some_and(is_own)
+    }
+
     /// Leaves out links and private entries. Over FTP, only `LIST` shows all links and the owners.
     pub(crate) async fn without_foreign(&self, folder: &str, mut entries: FolderEntries) -> Result<FolderEntries> {
         if self.is_ftp_tree() && entries.count() > 0 && entries.ownerships.is_empty() {
@@ -74,21 +81,23 @@ impl Session {
         }
         let is_home = folder == self.old_user.home.trim_matches('/');
         let user = OldUser::clone(&self.old_user).with_owner_of(entries.ownerships.get(".").filter(|_| is_home));
-        // The server applies the partner's rights to the partner's own login.
-        let is_own_login = self.settings().user.as_ref().is_some_and(|login| self.old_user.names.contains(login));
         // A server with virtual users may run as root and own everything.
         let is_exempt = user.trusts_server && entries.ownerships.get(".").is_none_or(FileOwnership::belongs_to_root);
-        entries.leave_out_foreign((!is_own_login && !is_exempt).then_some(&user));
+        entries.leave_out_foreign((!self.is_own_login() && !is_exempt).then_some(&user));
         Ok(entries)
     }
 
     /// Fails if a folder between the partner's home and this one may be closed to the partner.
     pub(crate) async fn check_way_from_home(&self, folder: &str) -> Result<()> {
-        let Some(home) = self.partner_home.as_deref().filter(|home| folder.starts_with(home)) else { return Ok(()) };
+        let home = self.partner_home.as_deref().map(|home| home.trim_start_matches('/'));
+        let Some(home) = home.filter(|home| folder.starts_with(home) && !self.is_own_login()) else { return Ok(()) };
         let parts = folder.match_indices('/').map(|(end, _)| &folder[..end]).chain([folder]);
         for part in parts.filter(|part| part.len() > home.len()) {
             let (parent, name) = part.rsplit_once('/').unwrap_or(("", part));
             let entries = self.link().await?.protocol().entries(parent).await;
+            if self.old_user.trusts_server && matches!(entries, Err(SiteError::Refused(_))) {
+                continue;
+            }
             let Some(entries) = found(entries)? else { return Ok(()) };
             let entries = self.without_foreign(parent, entries).await?;
             if let Some((.., problem)) = entries.unusable.iter().find(|(other, ..)| other == name) {
