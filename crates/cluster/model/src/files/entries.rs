@@ -311,6 +311,8 @@ fn put_folder(state: &mut State, relocation: &Relocation<'_>, old: &OwnedPath<'_
         if old.owner != new.owner || !matches!(routing, Routing::None) {
             state.contents.refer_to(file.blob);
             arrive_renamed(state, Arrival::new(way, account, &to, file.clone(), now_ms), &old.owner, routing);
+        } else if crate::gate::is_payment_in_share(state, account, &to, file) {
+            transfers::note_name(state, file.transfer, account, &to, NameBound::OF_PARTNERS);
         }
     }
 }

@@ -55,6 +55,8 @@ pub enum FileRejection {
     TimeTooLate,
     #[error("/{path} is not accepted: this folder takes only files named {names}")]
     NameNotAccepted { path: FilePath, names: String },
-    #[error("/{path} is guarded and shared, so under another name it could be collected twice: leave it as it is")]
+    #[error(
+        "/{path} is guarded and may have been shared, so under another name it could be collected twice: leave it as it is, or upload it there"
+    )]
     SharedAgain { path: FilePath },
 }

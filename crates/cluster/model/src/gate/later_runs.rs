@@ -12,7 +12,7 @@ use crate::queue::{EventRecord, FileSubject};
 use crate::routes::{ShareOutlook, all_routes_of, passing_steps, rests, wait_for_run};
 use crate::runs;
 use crate::state::State;
-use crate::transfers::{self, MarkChange, Undelivered};
+use crate::transfers::{self, MarkChange, Transfer, Undelivered};
 
 /// Whether a destination other than a shared folder may have the file.
 pub(crate) fn has_gone_beyond_shares(state: &State, file: TransferId) -> bool {
@@ -82,6 +82,13 @@ pub(crate) fn note_stranded_upload(state: &mut State, event: &EventRecord) {
     }
 }
 
+/// Whether [`doubles_shared_copy`] needs this name of the file.
+pub(crate) fn is_payment_in_share(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
+    state.gate.is_guarded(file.transfer)
+        && state.share_around(account, path).is_some()
+        && state.formats().has(Feature::BalancedDays)
+}
+
 /// Whether a partner would bring its guarded file into a shared folder that has had it, or that a step will give a copy.
 pub(super) fn doubles_shared_copy(
     state: &State,
@@ -125,8 +132,7 @@ pub(super) fn doubles_shared_copy(
     let may_be_collected =
         |path: &FilePath| (was_readable && !is_lost) || runs::is_in_folder(state, account, path, file.blob);
     let has_been_there = is_payment && names.any(|path| is_in_share(path) && may_be_collected(path));
-    let has_unknown_names =
-        was_readable && state.transfer(file.transfer).is_none() && state.gate.is_unsent(file.transfer);
+    let has_unknown_names = was_readable && state.transfer(file.transfer).is_none_or(Transfer::may_lack_partners_names);
     (has_entered && is_sender)
         || has_been_there
         || has_unknown_names

@@ -97,7 +97,9 @@ pub use fallbacks::is_finished_fallback;
 pub use flights::left_out;
 pub(crate) use flights::{doubt_flights, end_calls, forget_places, note_arrivals, note_send_state};
 pub(crate) use late::{LateFacts, LateStanding};
-pub(crate) use later_runs::{awaits_other_owner, awaits_owner, has_gone_beyond_shares, note_stranded_upload};
+pub(crate) use later_runs::{
+    awaits_other_owner, awaits_owner, has_gone_beyond_shares, is_payment_in_share, note_stranded_upload,
+};
 pub use lost_originals::LostOriginals;
 pub(crate) use lost_periods::{
     may_doubt_run, note_abandoned_run, note_late_twin, note_refetched_file, note_run_by_name,

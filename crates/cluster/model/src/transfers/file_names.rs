@@ -82,8 +82,17 @@ impl Transfer {
 
     /// Whether the names are so close to their limit that a name from a step may have been dropped.
     pub fn may_lack_names(&self) -> bool {
+        self.is_close_to(NameBound::OF_STEPS)
+    }
+
+    /// Like [`Self::may_lack_names`], for a name that a partner has given.
+    pub(crate) fn may_lack_partners_names(&self) -> bool {
+        !self.names().is_empty() && self.is_close_to(NameBound::OF_PARTNERS)
+    }
+
+    fn is_close_to(&self, bound: NameBound) -> bool {
         let bytes: usize = self.names().iter().map(|name| name.path.as_str().len()).sum();
-        self.names().len() >= NameBound::OF_STEPS.names || bytes + FilePath::MAX_LENGTH > NameBound::OF_STEPS.bytes
+        self.names().len() >= bound.names || bytes + FilePath::MAX_LENGTH > bound.bytes
     }
 
     pub(crate) fn add_names(&mut self, names: &[KnownName], bound: NameBound) {

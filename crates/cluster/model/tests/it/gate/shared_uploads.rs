@@ -113,11 +113,23 @@ fn a_sender_does_not_share_a_payment_that_a_step_shares() {
 
 #[test]
 fn a_sender_does_not_share_a_payment_again_after_its_copy_was_collected() {
+    for (entry, shared) in [("batch/x", "out/one"), ("batch", "out/one/x")] {
+        let mut state = guarded_share();
+        judged_upload(&mut state, "batch/x", 1);
+        let collection = RemoveFile { account: name("a"), path: path(shared), expected: None };
+        apply(&mut state, [copy(entry, "out/one"), Command::Files(collection)]);
+        assert_eq!(refusals(&state, entry, "out/two"), [true, true], "{entry}");
+    }
+}
+
+#[test]
+fn a_sender_does_not_share_a_payment_that_has_had_more_names_than_its_row_keeps() {
     let mut state = guarded_share();
-    judged_upload(&mut state, "pay1", 1);
-    let collection = RemoveFile { account: name("a"), path: path("out/x"), expected: None };
-    apply(&mut state, [copy("pay1", "out/x"), Command::Files(collection)]);
-    assert_eq!(refusals(&state, "pay1", "out/y"), [true, true]);
+    judged_upload(&mut state, "pay0", 1);
+    for number in 1..=16 {
+        apply(&mut state, [copy("pay0", &format!("pay{number}"))]);
+    }
+    assert_eq!(refusals(&state, "pay0", "out/x"), [true, true]);
 }
 
 #[test]
