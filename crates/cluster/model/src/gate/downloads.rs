@@ -18,10 +18,11 @@ fn sender_of(state: &State, file: TransferId) -> Option<&AccountName> {
 /// Whether a member's file waits for a run of its folder's owner. The member has uploaded it there, or a step has shared it.
 pub(super) fn is_left_to_owner(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
     let owner = state.owner_of(account, path.as_str());
+    let awaits_answer = || outcomes::watches_of(state, file).any(|row| !row.is_accepted() && !row.answers.is_closed);
     let is_shared_by_step = || {
         has_entered_share(state, file)
             && sender_of(state, file).is_some_and(|sender| *sender != owner)
-            && awaits_owner(state, account, path, file)
+            && (awaits_owner(state, account, path, file) || awaits_answer())
     };
     is_left_to(state, &owner, file) || is_shared_by_step()
 }
@@ -56,7 +57,8 @@ pub(crate) fn note_filing(state: &mut State, account: &AccountName, from: &FileP
     }
     if is_taken_by_download(state, account, from, file) {
         note_taken(state, account, file);
-    } else if has_entered_share(state, file.transfer) {
+    } else if has_entered_share(state, file.transfer) && state.owner_of(account, from.as_str()) != *account {
+        // The owner, in contrast, may claim a file by a rename, and download it afterwards.
         mark_if_uncollected(state, account, from, file);
     }
 }

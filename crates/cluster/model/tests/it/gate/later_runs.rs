@@ -262,11 +262,17 @@ fn the_owners_download_counts_if_its_parts_cover_the_file() {
 }
 
 #[test]
-fn a_checked_upload_that_is_moved_out_of_the_owners_reach_is_skipped() {
-    for rename in [relocate("b", "payments/in/x", "drafts/x"), relocate("a", "out/in", "done")] {
-        let mut state = checked_for_owner("out/in", "payments/in/x");
-        apply(&mut state, [rename]);
-        assert_eq!((reported(&state), is_skipped(&state)), (ENDED, true));
+fn a_checked_upload_that_its_sender_moves_out_of_the_share_is_skipped() {
+    let mut state = checked_for_owner("out", "payments/x");
+    apply(&mut state, [relocate("b", "payments/x", "drafts/x")]);
+    assert_eq!((reported(&state), is_skipped(&state)), (ENDED, true));
+}
+
+#[test]
+fn an_owner_may_claim_a_payment_by_a_rename_before_the_download() {
+    for mut state in [checked_for_owner("out", "payments/x"), shared_by_step()] {
+        apply(&mut state, [relocate("a", "out/x", "work/x"), download("a", "work/x"), remove("a", "work/x")]);
+        assert_eq!((answered(&mut state), reported(&state), is_skipped(&state)), (vec![Accepted], DELIVERED, false));
     }
 }
 
