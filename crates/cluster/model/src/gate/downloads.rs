@@ -18,11 +18,10 @@ fn sender_of(state: &State, file: TransferId) -> Option<&AccountName> {
 /// Whether a member's file waits for a run of its folder's owner. The member has uploaded it there, or a step has shared it.
 pub(super) fn is_left_to_owner(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
     let owner = state.owner_of(account, path.as_str());
-    let awaits_answer = || outcomes::watches_of(state, file).any(|row| !row.is_accepted() && !row.answers.is_closed);
     let is_shared_by_step = || {
         has_entered_share(state, file)
             && sender_of(state, file).is_some_and(|sender| *sender != owner)
-            && (awaits_owner(state, account, path, file) || awaits_answer())
+            && (awaits_owner(state, account, path, file) || outcomes::awaits_outcome(state, file))
     };
     is_left_to(state, &owner, file) || is_shared_by_step()
 }

@@ -12,7 +12,7 @@ use crate::queue::{EventRecord, FileSubject};
 use crate::routes::{ShareOutlook, all_routes_of, passing_steps, rests, wait_for_run};
 use crate::runs;
 use crate::state::State;
-use crate::transfers::{self, MarkChange, Transfer, Undelivered};
+use crate::transfers::{self, MarkChange, Undelivered};
 
 /// Whether a destination other than a shared folder may have the file.
 pub(crate) fn has_gone_beyond_shares(state: &State, file: TransferId) -> bool {
@@ -132,7 +132,7 @@ pub(super) fn doubles_shared_copy(
     let may_be_collected =
         |path: &FilePath| (was_readable && !is_lost) || runs::is_in_folder(state, account, path, file.blob);
     let has_been_there = is_payment && names.any(|path| is_in_share(path) && may_be_collected(path));
-    let has_unknown_names = was_readable && state.transfer(file.transfer).is_none_or(Transfer::may_lack_partners_names);
+    let has_unknown_names = was_readable && state.transfer(file.transfer).is_none_or(|row| !row.has_room_for_name(to));
     (has_entered && is_sender)
         || has_been_there
         || has_unknown_names

@@ -186,6 +186,11 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
     }
 }
 
+/// Whether somebody is yet to be told how the file has ended.
+pub(crate) fn awaits_outcome(state: &State, file: TransferId) -> bool {
+    watches_of(state, file).any(|row| !row.is_accepted() && !row.answers.is_closed)
+}
+
 /// Records that the `owner` of a shared folder has taken a member's file without a run.
 pub(crate) fn note_download_by_owner(state: &mut State, owner: &AccountName, file: TransferId) {
     change(state, owner, file, |_, row| row.work.is_delivered = true);

@@ -26,7 +26,8 @@ pub use answers::{AnswerFacts, answers_among_work};
 pub(crate) use answers::{current_answer_route, hold_after_rejection, hold_inherited_answers, watch_arrival};
 pub(crate) use corrections::note_late_refusal;
 pub(crate) use facts::{
-    note_download_by_owner, note_end, note_outdated, note_place, note_restart, note_selection, note_trouble,
+    awaits_outcome, note_download_by_owner, note_end, note_outdated, note_place, note_restart, note_selection,
+    note_trouble,
 };
 pub(crate) use late::LateWatchContext;
 pub use mails::{ClosingMail, NotifiedPerson, reported_transfers};

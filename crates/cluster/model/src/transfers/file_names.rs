@@ -82,17 +82,14 @@ impl Transfer {
 
     /// Whether the names are so close to their limit that a name from a step may have been dropped.
     pub fn may_lack_names(&self) -> bool {
-        self.is_close_to(NameBound::OF_STEPS)
-    }
-
-    /// Like [`Self::may_lack_names`], for a name that a partner has given.
-    pub(crate) fn may_lack_partners_names(&self) -> bool {
-        !self.names().is_empty() && self.is_close_to(NameBound::OF_PARTNERS)
-    }
-
-    fn is_close_to(&self, bound: NameBound) -> bool {
         let bytes: usize = self.names().iter().map(|name| name.path.as_str().len()).sum();
-        self.names().len() >= bound.names || bytes + FilePath::MAX_LENGTH > bound.bytes
+        self.names().len() >= NameBound::OF_STEPS.names || bytes + FilePath::MAX_LENGTH > NameBound::OF_STEPS.bytes
+    }
+
+    /// Whether the row would keep this name, if a partner gave it.
+    pub(crate) fn has_room_for_name(&self, path: &FilePath) -> bool {
+        let bytes: usize = self.names().iter().map(|name| &name.path).chain([path]).map(|one| one.as_str().len()).sum();
+        self.names().len() < NameBound::OF_PARTNERS.names && bytes <= NameBound::OF_PARTNERS.bytes
     }
 
     pub(crate) fn add_names(&mut self, names: &[KnownName], bound: NameBound) {
