@@ -55,6 +55,18 @@ impl HeldChange {
         if self.parts.is_empty() { vec![self.command.clone()] } else { self.parts.iter().flat_map(of_part).collect() }
     }
 
+    /// The commands that would give the accounts of an import their settings.
+    pub(super) fn imported_settings(&self) -> impl Iterator<Item = Command> {
+        let accounts = self.parts.iter().flat_map(|part| match part {
+            Command::Partners(StageAccounts { accounts, .. }) => accounts.as_slice(),
+            _ => &[],
+        });
+        accounts.map(|account| {
+            let put = crate::PutAccount::new(account.name.clone(), 0);
+            Command::Partners(crate::PutAccount(crate::PutAccount { settings: account.settings.clone(), ..put }))
+        })
+    }
+
     /// The operation and its subject.
     pub(super) fn title(&self) -> (String, String) {
         let count = || format!("{} changes", self.commands().len());

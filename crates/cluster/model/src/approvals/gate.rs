@@ -155,7 +155,9 @@ pub(super) fn held_change(state: &State, by: Author<'_>, command: &Command) -> O
         state.approvals.policy().filter(|_| !is_outsider(by.0) && !crate::partners::repeats_key(state, command))?;
     let parts = staging_commands_for(&state.backlog, command);
     let change = HeldChange { parts, command: without_edge_keys(state, command).unwrap_or_else(|| command.clone()) };
-    let kinds = change.commands().into_iter().flat_map(|command| kinds_of_change(state, &command, name_of(by)));
+    let settings = change.imported_settings().filter(|_| state.formats().has(crate::Feature::StaffPermits));
+    let commands = change.commands().into_iter().chain(settings);
+    let kinds = commands.flat_map(|command| kinds_of_change(state, &command, name_of(by)));
     let kind = kinds.filter(|kind| policy.holds(*kind) || is_consent(state, command)).min()?;
     Some((kind, change))
 }

@@ -397,6 +397,29 @@ fn batches_and_imports_wait_as_a_whole_and_outlive_their_staged_parts() {
 }
 
 #[test]
+fn an_import_that_chooses_an_old_home_waits_like_a_route() {
+    let mut state = guarded(&[ChangeKind::Routes]);
+    for (import, variable, waits) in [(1, "old_home=/home/x", true), (2, "city=Bonn", false)] {
+        let imported = NewAccount {
+            name: name("e"),
+            password_hash: Some("$argon2id$hush".to_owned()),
+            enabled: true,
+            quota_bytes: None,
+            quota_files: None,
+            settings: vec![StoredSetting::Variables(vec![variable.to_owned()])],
+            keys: Vec::new(),
+        };
+        let finish = stage(&mut state, NewAccount::commands(&[imported], import, CREATED_MS).unwrap());
+        if waits {
+            held(&mut state, "ada", &finish);
+        } else {
+            made(&mut state, "ada", &finish);
+        }
+        assert_eq!(state.partners.accounts().contains(&name("e")), !waits);
+    }
+}
+
+#[test]
 fn a_request_without_a_name_needs_two_approvers_and_an_emergency_is_recorded() {
     let mut state = guarded(&ChangeKind::ALL);
     let request = held(&mut state, "local", &account("c"));
