@@ -219,6 +219,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
         late_twin,
         is_quarantined_late,
         repeated_parts,
+        shared_by_sender,
         // The other site may have delivered the file in the same event.
         failed_sends: _,
     } = late;
@@ -233,6 +234,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
     own.is_withdrawn |= is_withdrawn;
     own.families.extend(families);
     own.lookalikes.extend(lookalikes);
+    own.shared_by_sender.extend(shared_by_sender);
     own.has_parts |= has_parts;
     own.is_split |= is_split;
     own.has_left |= has_left;

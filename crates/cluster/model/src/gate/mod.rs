@@ -56,6 +56,7 @@ mod passage;
 mod places;
 mod refusals;
 mod ruling;
+mod sender_entries;
 mod share_entries;
 mod shared_uploads;
 mod shares;
@@ -97,9 +98,7 @@ pub use fallbacks::is_finished_fallback;
 pub use flights::left_out;
 pub(crate) use flights::{doubt_flights, end_calls, forget_places, note_arrivals, note_send_state};
 pub(crate) use late::{LateFacts, LateStanding};
-pub(crate) use later_runs::{
-    awaits_other_owner, awaits_owner, has_gone_beyond_shares, is_payment_in_share, note_stranded_upload,
-};
+pub(crate) use later_runs::{awaits_other_owner, awaits_owner, has_gone_beyond_shares, note_stranded_upload};
 pub use lost_originals::LostOriginals;
 pub(crate) use lost_periods::{
     may_doubt_run, note_abandoned_run, note_late_twin, note_refetched_file, note_run_by_name,
@@ -107,6 +106,7 @@ pub(crate) use lost_periods::{
 pub(crate) use old_fetches::{may_repeat_old_fetch, note_old_fetch, note_uncertain_download};
 pub(crate) use places::note_places;
 pub(crate) use refusals::has_failed_to_send;
+pub(crate) use sender_entries::SenderEntry;
 pub(crate) use shared_uploads::{
     is_release_outdated, note_readable_upload, note_unread_upload, unread_upload, unshared_upload,
 };

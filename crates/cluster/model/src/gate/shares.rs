@@ -8,6 +8,7 @@ use super::copies::RunEnd;
 use super::objection::Objection;
 use super::passage::{Passage, Recipient};
 use super::ruling::Judge;
+use super::sender_entries::SenderEntry;
 use super::standing::is_shared;
 use crate::files::{FileRecord, WayIn};
 use crate::ids::{EventId, TransferId};
@@ -141,7 +142,7 @@ pub(crate) fn check_name_in_share(
         && [from, to].iter().all(|path| state.share_around(account, path).is_some())
         && state.formats().has(crate::Feature::BalancedDays);
     let is_repetition = is_repetition
-        || super::later_runs::doubles_shared_copy(state, way, account, from, to, file)
+        || SenderEntry::of(state, account, from, to, file).is_some_and(|entry| entry.may_repeat(state, way))
         || (way == WayIn::Copy && is_unnamed_payment(state, account, from));
     if is_repetition { Err(SharedAgain { path: from.clone() }.into()) } else { Ok(()) }
 }
@@ -162,7 +163,7 @@ pub(crate) fn check_large_folder_in_share(
     to: &FilePath,
 ) -> Result<(), Rejection> {
     let may_repeat = guarded_routes(state, account).next().is_some()
-        && [from, to].iter().all(|path| state.share_around(account, path).is_some())
+        && state.share_around(account, to).is_some()
         && state.formats().has(crate::Feature::BalancedDays);
     if may_repeat { Err(SharedAgain { path: from.clone() }.into()) } else { Ok(()) }
 }

@@ -103,6 +103,9 @@ pub(super) struct Standing {
     /// Kept for as long as the consents.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) repeated_parts: Option<Box<super::archives::RepeatedParts>>,
+    /// The contents that the sender has moved or copied into a shared folder, each after the digest of that folder.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) shared_by_sender: BTreeSet<(u64, BlobId)>,
 }
 
 /// The last fields count only if one is set, so that stored snapshots keep their digests.
@@ -137,6 +140,9 @@ impl Hash for Standing {
         }
         if let Some(parts) = &self.repeated_parts {
             parts.hash(hasher);
+        }
+        if !self.shared_by_sender.is_empty() {
+            ("shared by sender", &self.shared_by_sender).hash(hasher);
         }
     }
 }

@@ -86,12 +86,6 @@ impl Transfer {
         self.names().len() >= NameBound::OF_STEPS.names || bytes + FilePath::MAX_LENGTH > NameBound::OF_STEPS.bytes
     }
 
-    /// Whether the row would keep this name, if a partner gave it.
-    pub(crate) fn has_room_for_name(&self, path: &FilePath) -> bool {
-        let bytes: usize = self.names().iter().map(|name| &name.path).chain([path]).map(|one| one.as_str().len()).sum();
-        self.names().len() < NameBound::OF_PARTNERS.names && bytes <= NameBound::OF_PARTNERS.bytes
-    }
-
     pub(crate) fn add_names(&mut self, names: &[KnownName], bound: NameBound) {
         let own = KnownName::in_account(&self.account, &self.path);
         self.notes.change(|notes| notes.add_names(names.iter().filter(|name| **name != own), bound));

@@ -127,6 +127,23 @@ fn a_held_file_that_leaves_its_schedules_folder_is_skipped_after_its_release() {
 }
 
 #[test]
+fn a_held_file_that_a_step_has_brought_to_its_schedule_is_skipped_only_if_it_has_left() {
+    for (entry, target, is_stranded) in [("out/new/x", "drafts/x", true), ("out/new", "out/monday", false)] {
+        let moving = step(ActionKind::Move, r#""folder":"out/new""#);
+        let mut state = cluster(vec![action(ActionKind::Guard), moving, action(ActionKind::Hold)]);
+        let select = step(ActionKind::Select, r#""folder":"out","recursive":true"#);
+        apply(&mut state, [route("a", "file.scheduled.s", vec![action(ActionKind::Schedule), select, send()])]);
+        let id = payment(&mut state, 1);
+        change(&mut state, id, place(&["out/new/x"], true));
+        holds(&mut state, id, "large");
+        apply(&mut state, [relocate("a", entry, target)]);
+        assert!(release(&mut state, id, 0));
+        ended(&mut state, id, WorkEnd::Done);
+        assert_eq!(is_skipped(&state), is_stranded, "{target}");
+    }
+}
+
+#[test]
 fn a_rejected_file_is_not_accepted_when_a_schedule_moves_it_into_a_share() {
     let mut state = sharing(guarded_with(action(ActionKind::Hold)));
     apply(&mut state, [schedule("", vec![step(ActionKind::Move, r#""folder":"out""#)]), answer_route("a")]);

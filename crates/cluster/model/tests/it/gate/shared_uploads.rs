@@ -123,13 +123,28 @@ fn a_sender_does_not_share_a_payment_again_after_its_copy_was_collected() {
 }
 
 #[test]
-fn a_sender_does_not_share_a_payment_that_has_had_more_names_than_its_row_keeps() {
+fn a_sender_shares_a_payment_once_although_its_row_keeps_no_more_names() {
     let mut state = guarded_share();
     judged_upload(&mut state, "pay0", 1);
     for number in 1..=16 {
         apply(&mut state, [copy("pay0", &format!("pay{number}"))]);
     }
-    assert_eq!(refusals(&state, "pay0", "out/x"), [true, true]);
+    let collection = RemoveFile { account: name("a"), path: path("out/x"), expected: None };
+    apply(&mut state, [copy("pay0", "out/x"), Command::Files(collection)]);
+    let state = crate::snapshots::golden_state("snapshot-v41-shared-by-sender.bin", &state);
+    assert_eq!(refusals(&state, "pay0", "out/y"), [true, true]);
+}
+
+#[test]
+fn a_sender_does_not_share_a_payment_that_was_reported_as_lost() {
+    let mut state = sharing(guarded_with(action(ActionKind::Hold)));
+    let id = arrives(&mut state, "out/x", 1);
+    change(&mut state, id, RunChange::Guard(Box::new(with_id("1"))));
+    crate::holds::holds(&mut state, id, "large");
+    apply(&mut state, [crate::folders::relocate("a", "out/x", "own")]);
+    assert!(release(&mut state, id, 0));
+    ended(&mut state, id, WorkEnd::Done);
+    assert_eq!(refusals(&state, "own", "out/x"), [true, true]);
 }
 
 #[test]

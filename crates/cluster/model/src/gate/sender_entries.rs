@@ -1,0 +1,124 @@
+//! Guarded files that their senders move or copy into a shared folder. No step delivers them, so the gate refuses a second entry.
+
+use super::passage::Recipient;
+use super::shares::{awaited_sharing, digest_of_share, has_entered_share};
+use crate::Feature;
+use crate::files::{FileRecord, OwnedPath, WayIn};
+use crate::names::{AccountName, FilePath};
+use crate::queue::EventRecord;
+use crate::runs;
+use crate::state::State;
+use crate::transfers::Undelivered;
+
+/// The entries that the standing of one file records. Each part of an archive needs one.
+const ENTRIES_MAX: usize = 1000;
+
+/// A partner's move or copy of a file from outside a shared folder into it.
+pub(crate) struct SenderEntry<'a> {
+    account: &'a AccountName,
+    from: &'a FilePath,
+    file: &'a FileRecord,
+    share: OwnedPath<'static>,
+}
+
+impl<'a> SenderEntry<'a> {
+    pub(crate) fn of(
+        state: &State,
+        account: &'a AccountName,
+        from: &'a FilePath,
+        to: &FilePath,
+        file: &'a FileRecord,
+    ) -> Option<Self> {
+        let entry = Self { account, from, file, share: state.share_around(account, to)? };
+        (state.formats().has(Feature::BalancedDays) && !entry.is_in_share(state, from)).then_some(entry)
+    }
+
+    fn is_in_share(&self, state: &State, path: &FilePath) -> bool {
+        state.place(self.account, path.as_str()).is_within(&self.share)
+    }
+
+    fn digest(&self) -> u64 {
+        digest_of_share(&self.share.owner, &self.share.path)
+    }
+
+    fn own_runs<'s>(&self, state: &'s State) -> impl Iterator<Item = &'s EventRecord> {
+        state.queue.events_of_contents(self.file.blob).filter(|run| run.account == *self.account)
+    }
+
+    fn is_by_sender(&self, state: &State) -> bool {
+        let sender = state.gate.standings.get(&self.file.transfer).and_then(|row| row.sender.as_ref());
+        state.transfer(self.file.transfer).map(|row| &row.account).or(sender) == Some(self.account)
+    }
+
+    fn is_payment(&self, state: &State) -> bool {
+        state.gate.is_guarded(self.file.transfer) || self.own_runs(state).any(|run| run.route.has_guard())
+    }
+
+    pub(crate) fn record(&self, state: &mut State) {
+        if self.is_by_sender(state) && self.is_payment(state) {
+            state.gate.change_standing(self.file.transfer, |row| {
+                row.shared_by_sender.insert((self.digest(), self.file.blob));
+                row.add_contents([self.file.blob]);
+            });
+        }
+    }
+
+    /// Whether the gate's records show an earlier entry, or have no room for this one.
+    fn is_on_record(&self, state: &State) -> bool {
+        let file = self.file.transfer;
+        // An upload into another shared folder has a record of its own.
+        let has_entered = if state.share_around(self.account, self.from).is_some() {
+            state.gate.records_of(file).any(|(key, _)| key.recipient == Recipient::SharedFolder(self.digest()))
+        } else {
+            has_entered_share(state, file)
+        };
+        let entries = state.gate.standings.get(&file).map(|row| &row.shared_by_sender);
+        has_entered
+            || entries.is_some_and(|all| all.contains(&(self.digest(), self.file.blob)) || all.len() >= ENTRIES_MAX)
+    }
+
+    /// Covers uploads into the folder that no record names, and the entries of earlier releases.
+    fn has_had_name_there(&self, state: &State, was_readable: bool) -> bool {
+        let upload = state.transfer(self.file.transfer).filter(|row| row.account == *self.account);
+        let is_there = |path: &FilePath, may_be_collected: bool| {
+            self.is_in_share(state, path)
+                && (may_be_collected || runs::is_in_folder(state, self.account, path, self.file.blob))
+        };
+        // The names do not say which part of an archive has had them.
+        let is_original = upload.is_some_and(|row| row.blob == self.file.blob);
+        let mut first_names = upload
+            .map(|row| &row.path)
+            .into_iter()
+            .chain(self.own_runs(state).filter_map(|run| Some(&run.file()?.path)));
+        first_names.any(|path| is_there(path, was_readable))
+            || upload
+                .into_iter()
+                .flat_map(|row| row.names())
+                .any(|name| is_there(&name.path, was_readable && is_original))
+    }
+
+    /// Whether a step is going to give the folder a copy too.
+    fn precedes_step(&self, state: &State, way: WayIn) -> bool {
+        let Self { account, from, file, .. } = *self;
+        let will_share = |run: &EventRecord| {
+            let mut ahead = run.route.steps.iter().skip(state.runs.open_step(run) as usize);
+            run.route.has_guard() && ahead.any(|step| step.sharing_of(state, account, from).is_some())
+        };
+        let keeps_contents =
+            || way == WayIn::Copy || runs::contents_selected_by_others(state, account).any(|blob| blob == file.blob);
+        self.own_runs(state).any(will_share)
+            || (awaited_sharing(state, account, file.transfer, std::slice::from_ref(from), None).is_some()
+                && keeps_contents())
+    }
+
+    /// Whether readers could get the file twice, or get one that was reported as lost and that its sender will send again.
+    pub(super) fn may_repeat(&self, state: &State, way: WayIn) -> bool {
+        let is_by_sender = self.is_by_sender(state);
+        let was_readable = is_by_sender && state.gate.has_passed_guard(self.file.transfer);
+        let may_be_lost = state.transfer(self.file.transfer).is_none_or(|row| row.mark() == Some(&Undelivered::Gone));
+        (is_by_sender && self.is_on_record(state))
+            || (was_readable && may_be_lost)
+            || (self.is_payment(state) && self.has_had_name_there(state, was_readable))
+            || self.precedes_step(state, way)
+    }
+}
