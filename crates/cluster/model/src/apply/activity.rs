@@ -48,6 +48,7 @@ pub(crate) fn record_activity(state: &mut State, rows: &[Activity], now_ms: u64)
         }
         add_activity(state, if has_limits { row.shortened() } else { row });
     }
+    rows.iter().for_each(|row| gate::follow_download(state, row));
     if rows.iter().any(|row| row.kind == ActivityKind::Rename || row.fetched.is_some()) {
         follow_renames(state, rows.len());
     }

@@ -9,7 +9,9 @@ use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath};
 use crate::reconciliation::{self, is_left_to, uploader_of};
 use crate::state::State;
-use crate::{outcomes, runs};
+use crate::tracking::{Activity, ActivityKind};
+use crate::transfers::{self, MarkChange, Undelivered};
+use crate::{DownloadedFile, outcomes, runs};
 
 fn sender_of(state: &State, file: TransferId) -> Option<&AccountName> {
     uploader_of(state, file).or_else(|| state.gate.standings.get(&file)?.sender.as_ref())
@@ -40,13 +42,54 @@ fn is_downloaded(state: &State, account: &AccountName, file: &FileRecord) -> boo
     file.fetched_ms.is_some() || ResumedDownloads::of(state, account).completed_ms(file.transfer, file.sha256).is_some()
 }
 
-pub(super) fn is_taken_by_download(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
-    is_ready_for_owner(state, account, path, file) && is_downloaded(state, account, file)
+fn note_taken(state: &mut State, owner: &AccountName, file: TransferId) {
+    reconciliation::note_download_by_owner(state, file);
+    outcomes::note_download_by_owner(state, owner, file);
 }
 
-pub(super) fn note_taken(state: &mut State, owner: &AccountName, file: &FileRecord) {
-    reconciliation::note_download_by_owner(state, file.transfer);
-    outcomes::note_download_by_owner(state, owner, file.transfer);
+/// Call this when no run can find the file under this name, whoever has caused that. Returns whether a download has delivered it.
+pub(super) fn settle_by_download(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
+    if !has_entered_share(state, file.transfer) {
+        return false;
+    }
+    let at = state.place(account, path.as_str());
+    let Ok(path) = FilePath::parse(&at.path) else { return false };
+    let owner = at.owner;
+    let is_taken = is_ready_for_owner(state, &owner, &path, file) && is_downloaded(state, &owner, file);
+    if is_taken {
+        note_taken(state, &owner, file.transfer);
+    }
+    is_taken
+}
+
+/// Follows the record of an owner's download. The owner may have claimed the file by a rename, or the file may have gone since.
+pub(crate) fn follow_download(state: &mut State, download: &Activity) {
+    let account = &download.account;
+    if download.kind != ActivityKind::Download
+        || download.is_through_staff_link()
+        || state.partners.groups().is_empty()
+        || !state.formats().has(Feature::BalancedDays)
+        || state.owner_of(account, &download.path) != *account
+    {
+        return;
+    }
+    let Ok(path) = FilePath::parse(&download.path) else { return };
+    if let Some(file) = state.file(account, &path).filter(|file| has_entered_share(state, file.transfer)).cloned()
+        && !awaits_owner(state, account, &path, file.transfer)
+    {
+        settle_by_download(state, account, &path, &file);
+    }
+
+    let Some(DownloadedFile { transfer, sha256, .. }) = download.downloaded_file() else { return };
+    let gone = Some(Undelivered::Gone);
+    let is_misreported = has_entered_share(state, transfer)
+        && state.transfer(transfer).is_some_and(|row| row.account != *account && row.mark() == gone.as_ref())
+        && (download.fetched.is_some()
+            || ResumedDownloads::of(state, account).completed_ms(transfer, sha256).is_some());
+    if is_misreported {
+        note_taken(state, account, transfer);
+        transfers::change_mark(state, transfer, MarkChange::Replace { from: gone, to: None });
+    }
 }
 
 /// Follows a partner's rename of a file, or of its folder.
@@ -54,10 +97,9 @@ pub(crate) fn note_filing(state: &mut State, account: &AccountName, from: &FileP
     if state.partners.groups().is_empty() || awaits_owner(state, account, to, file.transfer) {
         return;
     }
-    if is_taken_by_download(state, account, from, file) {
-        note_taken(state, account, file);
-    } else if has_entered_share(state, file.transfer) && state.owner_of(account, from.as_str()) != *account {
-        // The owner, in contrast, may claim a file by a rename, and download it afterwards.
+    // The owner, in contrast, may claim a file by a rename, and download it afterwards.
+    let is_by_member = has_entered_share(state, file.transfer) && state.owner_of(account, from.as_str()) != *account;
+    if !settle_by_download(state, account, from, file) && is_by_member {
         mark_if_uncollected(state, account, from, file);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::downloads::{is_left_to_owner, is_taken_by_download, note_taken};
+use super::downloads::{is_left_to_owner, settle_by_download};
 use super::later_runs::awaits_owner;
 use super::lost_periods::is_unaccounted;
 use super::shares::awaited_sharing;
@@ -151,9 +151,8 @@ pub(crate) fn withdraw_file(state: &mut State, account: &AccountName, path: &Fil
     let is_kept = |name: &FilePath| name != path && runs::is_in_folder(state, account, name, file.blob);
     let is_spare =
         state.queue.events_of_contents(file.blob).filter_map(EventRecord::file).any(|own| is_kept(&own.path));
-    if is_taken_by_download(state, account, path, file) {
-        note_taken(state, account, file);
-    } else if !is_spare && !crate::parameters::temporary_names(state).contain(path.file_name()) {
+    let is_taken = settle_by_download(state, account, path, file);
+    if !is_taken && !is_spare && !crate::parameters::temporary_names(state).contain(path.file_name()) {
         note_lost_name(state, account, path, file);
         withdraw(state, account, path, file);
     }
@@ -161,6 +160,9 @@ pub(crate) fn withdraw_file(state: &mut State, account: &AccountName, path: &Fil
 
 /// Marks a guarded file that loses the name under which a schedule was going to find it. A selection under another name ends the mark.
 pub(crate) fn note_lost_name(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) {
+    if settle_by_download(state, account, path, file) {
+        return;
+    }
     crate::reconciliation::note_lost_name(state, account, file);
     mark_if_awaited(state, account, &[(path.clone(), file)], &Undelivered::Gone);
 }
@@ -197,9 +199,16 @@ fn awaits_sharing(state: &State, account: &AccountName, path: &FilePath, file: T
 pub(super) fn mark_if_uncollected(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) {
     let owner = state.owner_of(account, path.as_str());
     let only_checks = |run: &EventRecord| passing_steps(&run.route.steps).next().is_none();
+    // The owner has claimed the file by a rename, and this is its last name.
+    let is_claimed = || {
+        owner == *account
+            && super::has_entered_share(state, file.transfer)
+            && !super::has_gone_beyond_shares(state, file.transfer)
+            && crate::reconciliation::has_one_reference(state, file.blob)
+    };
     let is_lost = (owner != *account || is_left_to_owner(state, account, path, file.transfer))
         && file.length > 0
-        && awaits_owner(state, account, path, file.transfer)
+        && (awaits_owner(state, account, path, file.transfer) || is_claimed())
         && !state.gate.is_refused(file.transfer)
         && state.queue.events_of_contents(file.blob).all(only_checks)
         && runs::contents_selected_by_others(state, &owner).all(|blob| blob != file.blob);
@@ -297,8 +306,7 @@ pub(crate) fn withdraw_folder(
         for (below, file) in Walk::of(folder).files() {
             let is_watched = is_in_share || state.gate.standings.contains(&file.transfer);
             let name = is_watched.then(|| FilePath::parse(&format!("{path}/{below}")).ok()).flatten();
-            if name.as_ref().is_some_and(|name| is_taken_by_download(state, account, name, file)) {
-                note_taken(state, account, file);
+            if name.as_ref().is_some_and(|name| settle_by_download(state, account, name, file)) {
                 continue;
             }
             withdraw(state, account, path, file);

@@ -273,7 +273,7 @@ pub(crate) fn note_mark(state: &mut State, file: TransferId, change: &MarkChange
     }
 }
 
-fn has_one_reference(state: &State, contents: BlobId) -> bool {
+pub(crate) fn has_one_reference(state: &State, contents: BlobId) -> bool {
     state.contents.row_of(contents).is_some_and(|row| row.references == state.archive.references_to(contents) + 1)
 }
 

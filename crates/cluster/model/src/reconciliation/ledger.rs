@@ -332,6 +332,13 @@ impl<'a> FileLedger<'a> {
 
     /// Late files can add an earlier fact that has ended the wait: the same one, or the file's removal at the other site.
     fn note_readable(&mut self, fact: &Fact) {
+        // The owner's download may be recorded after the file's deletion.
+        let is_in_folder = |one: &Obligation<'a>| matches!(one.destination, Addressee::Mailbox | Addressee::Account(_));
+        for one in self.obligations.iter_mut().filter(|one| one.work.is_none() && is_in_folder(one)) {
+            if let Some((_, discharge @ Discharge::Ended(ClosureKind::Deleted, _))) = &mut one.end {
+                *discharge = Discharge::Ended(ClosureKind::Void, "");
+            }
+        }
         if !self.is_in_mailbox() {
             let index = self.claim(&Addressee::Mailbox, None, fact.at_ms);
             self.obligations[index].end = Some((fact.at_ms, Discharge::Delivered));

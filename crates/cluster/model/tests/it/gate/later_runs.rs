@@ -216,7 +216,7 @@ fn download(account: &str, file: &str) -> Command {
 }
 
 #[test]
-fn a_checked_upload_is_delivered_if_the_owner_downloads_it_and_clears_it_away() {
+fn a_checked_upload_is_delivered_if_the_owner_downloads_it_before_it_goes() {
     let state = checked_for_owner("out/in", "payments/in/x");
     let folder = RemoveFolder { account: name("a"), path: path("out/in"), with_contents: true, now_ms: CREATED_MS };
     for clearing in [
@@ -224,6 +224,8 @@ fn a_checked_upload_is_delivered_if_the_owner_downloads_it_and_clears_it_away() 
         Command::Files(folder),
         relocate("a", "out/in/x", "done/x"),
         relocate("a", "out/in", "done"),
+        remove("b", "payments/in/x"),
+        stored("b", "payments/in/x", 2, 1),
     ] {
         let mut state = state.clone();
         let depends =
@@ -288,7 +290,27 @@ fn a_checked_upload_that_its_sender_moves_out_of_the_share_is_skipped() {
 #[test]
 fn an_owner_may_claim_a_payment_by_a_rename_before_the_download() {
     for mut state in [checked_for_owner("out", "payments/x"), shared_by_step()] {
-        apply(&mut state, [relocate("a", "out/x", "work/x"), download("a", "work/x"), remove("a", "work/x")]);
+        apply(&mut state, [relocate("a", "out/x", "work/x")]);
+        let mut unread = state.clone();
+        apply(&mut unread, [remove("a", "work/x")]);
+        assert_eq!((answered(&mut unread), is_skipped(&unread)), (vec![Failed], true));
+
+        apply(&mut state, [download("a", "work/x")]);
+        assert_eq!((answered(&mut state), reported(&state), is_skipped(&state)), (vec![Accepted], DELIVERED, false));
+    }
+}
+
+#[test]
+fn a_download_that_is_recorded_after_the_deletion_corrects_the_report() {
+    for mut state in [checked_for_owner("out", "payments/x"), shared_by_step()] {
+        let file = state.file(&name("a"), &path("out/x")).unwrap();
+        let contents = DownloadedFile { transfer: file.transfer, length: file.length, sha256: file.sha256 };
+        let whole = crate::activity::downloaded("a", "out/x", 1, CREATED_MS);
+        let rows = vec![Activity { file: Some(Box::new(contents.recorded())), ..whole }];
+        apply(&mut state, [remove("b", "payments/x")]);
+        assert!(is_skipped(&state));
+
+        apply(&mut state, [RecordActivity { rows, now_ms: CREATED_MS }.into()]);
         assert_eq!((answered(&mut state), reported(&state), is_skipped(&state)), (vec![Accepted], DELIVERED, false));
     }
 }
