@@ -244,18 +244,16 @@ impl<'a> FileLedger<'a> {
                 && copy.handover.destination == handover.destination
                 && (!needs_same_source || copy.handover.source == handover.source)
         };
-        self.copies
-            .iter()
-            .rfind(|copy| is_repeated(copy) || copy.is_other_name_of(handover))
-            .map_or(0, |copy| copy.count)
+        let earlier = self.copies.iter().filter(|copy| is_repeated(copy) || copy.is_other_name_of(handover));
+        earlier.map(|copy| copy.count).max().unwrap_or(0)
     }
 
-    fn add_copy(&mut self, fact: &Fact, handover: &'a Handover, obligation: usize, at_ms: u64) -> u32 {
+    fn add_copy(&mut self, fact: &Fact, handover: &'a Handover, obligation: usize, at_ms: u64, count_max: u32) -> u32 {
         let earlier = self.earlier_copies(handover, self.obligations[obligation].occasion);
         // The first copy in a shared folder may have no fact.
         let follows_copy =
             handover.twin.is_some() || (handover.destination == Addressee::Mailbox && !handover.may_be_known);
-        let count = earlier.max(u32::from(follows_copy)) + 1;
+        let count = count_max.min(earlier.max(u32::from(follows_copy)) + 1);
         let is_certain = matches!(fact.kind, FactKind::Arrived(_));
         let work = Some((handover.run, handover.id.step));
         let is_vouched = is_certain && fact.by.is_some();
@@ -296,6 +294,8 @@ impl<'a> FileLedger<'a> {
         }
         let confirmed = self.copies.iter().find(|copy| fact.by.is_some() && copy.awaits_answer(handover.id));
         let sent_ms = confirmed.map_or(fact.at_ms, |copy| copy.at_ms);
+        // A confirmed copy repeats no attempt that came after it.
+        let count_max = confirmed.map_or(u32::MAX, |copy| copy.count);
         // Late files can add the old site's answer to the same question.
         let confirmer = fact.by.as_deref().filter(|_| confirmed.is_some() || handover.may_be_known);
         self.settle(fact, handover.id);
@@ -309,7 +309,7 @@ impl<'a> FileLedger<'a> {
         let was_never_opened = self.obligations[index].opened_ms.is_none();
         let release = if was_never_opened { self.spend_release(handover) } else { None };
         let order = order.filter(|_| is_double).or(release).or(confirmer);
-        let count = self.add_copy(fact, handover, index, sent_ms);
+        let count = self.add_copy(fact, handover, index, sent_ms, count_max);
         let arrived = self.copies.iter().filter(|copy| {
             copy.is_certain && copy.obligation == index && copy.work == Some((handover.run, handover.id.step))
         });
@@ -367,12 +367,15 @@ impl<'a> FileLedger<'a> {
     }
 
     fn doubt(&mut self, fact: &'a Fact, handover: &'a Handover) {
-        if self.same_copy(handover).is_none_or(|copy| copy.is_certain && handover.is_fallback) {
+        // Late files can show an arrival before the attempt that a person has ordered in its place.
+        let is_ordered = self.orders.iter().any(|(id, _)| *id == handover.id);
+        let is_double = handover.is_fallback || (is_ordered && self.same_copy(handover).is_some());
+        if self.same_copy(handover).is_none_or(|copy| copy.is_certain && is_double) {
             if handover.destination == Addressee::Mailbox && self.awaits_mailbox() {
                 self.claim(&handover.destination, Some((handover.run, handover.id.step)), fact.at_ms);
             }
-            let index = self.obligation_for(handover, handover.is_fallback, fact.at_ms);
-            self.add_copy(fact, handover, index, fact.at_ms);
+            let index = self.obligation_for(handover, is_double, fact.at_ms);
+            self.add_copy(fact, handover, index, fact.at_ms, u32::MAX);
             let one = &mut self.obligations[index];
             one.is_doubted = true;
             one.opened_ms = one.opened_ms.or(Some(fact.at_ms));

@@ -301,6 +301,31 @@ impl Transfer {
         self.is_owed() && self.late_facts(old, left_ms).iter().any(is_end)
     }
 
+    /// The runs whose deliveries were doubted since this time, unless somebody has ruled out the arrival.
+    pub(crate) fn runs_doubted_since(&self, since_ms: u64) -> Vec<crate::EventId> {
+        let mut doubted = Vec::new();
+        for fact in self.facts().iter().filter(|fact| fact.at_ms >= since_ms) {
+            match &fact.kind {
+                FactKind::Doubted(handover) => doubted.push(handover),
+                FactKind::Denied(id) => doubted.retain(|handover| handover.id != **id),
+                _ => {}
+            }
+        }
+        doubted.into_iter().map(|handover| handover.run).collect()
+    }
+
+    /// The runs whose arrivals a person has confirmed since this time. Empty if a step has delivered the file too.
+    pub(crate) fn runs_only_confirmed_since(&self, since_ms: u64) -> Vec<crate::EventId> {
+        let recent = self.facts().iter().filter(|fact| fact.at_ms >= since_ms);
+        let arrivals = recent.filter_map(|fact| match &fact.kind {
+            FactKind::Arrived(one) => {
+                Some((fact.by.is_some() && one.destination != Addressee::Mailbox).then_some(one.run))
+            }
+            _ => None,
+        });
+        arrivals.collect::<Option<_>>().unwrap_or_default()
+    }
+
     pub(crate) fn add_late_facts(&mut self, old: &Self, left_ms: u64) {
         let missing = self.late_facts(old, left_ms);
         self.notes.change(|notes| {

@@ -7,7 +7,7 @@ use super::new_site::Sites;
 use super::old_site::own_file;
 use super::progress::LateDeliveryState;
 use crate::files::FileRecord;
-use crate::ids::TransferId;
+use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::{EventRecord, EventState};
 use crate::runs;
@@ -101,6 +101,34 @@ impl Sites<'_> {
             }
         }
         found
+    }
+
+    /// Whether the new site may have delivered one of the transfer's files itself. A person who confirms a step that the promotion
+    /// has held speaks of the old site's delivery.
+    pub(super) fn may_have_delivered_at_new(&self, transfer: TransferId) -> bool {
+        let is_in_doubt = |event: &EventRecord| {
+            matches!(event.state, EventState::OutcomeUnknown { .. }) && !self.is_held_by_promotion(event)
+        };
+        if self.new_runs.get(transfer).iter().filter_map(|id| self.new.queue.events().get(id)).any(is_in_doubt) {
+            return true;
+        }
+        let Some(row) = self.new.transfers.get(&transfer) else { return false };
+        let has_tried = |run: EventId| {
+            let reports = row.steps.iter().filter(|one| one.is_of_delivery() && one.started_ms >= self.promoted_ms());
+            let mut failed = reports.filter(|one| matches!(one.result, crate::StepResult::Failed { .. }));
+            self.is_own_event(run) || failed.any(|one| !self.is_holding(one, run))
+        };
+        let confirmed = row.runs_only_confirmed_since(self.promoted_ms());
+        let is_hearsay = !confirmed.is_empty() && !confirmed.into_iter().any(has_tried);
+        !is_hearsay
+            && (self.is_delivered_at_new(transfer)
+                || row.runs_doubted_since(self.promoted_ms()).into_iter().any(has_tried))
+    }
+
+    /// Whether the old site has rejected or withdrawn a file that may have left the new site.
+    pub(super) fn has_overruled_refusal(&self, transfer: TransferId) -> bool {
+        let is_refused_late = self.old.state.gate.is_refused(transfer) && !self.new.gate.is_refused(transfer);
+        is_refused_late && self.accepts_all_changes() && self.may_have_delivered_at_new(transfer)
     }
 
     /// Whether another account has downloaded or removed the same file at both sites.

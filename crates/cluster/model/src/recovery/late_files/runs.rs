@@ -162,13 +162,6 @@ impl<'a> Sites<'a> {
         own.filter_map(|id| self.new.queue.events().get(id))
     }
 
-    /// Whether an attempt of the new cluster may have delivered one of the transfer's files.
-    pub(super) fn has_attempt_in_doubt(&self, transfer: TransferId) -> bool {
-        let mut events = self.new_runs.get(transfer).iter().filter_map(|id| self.new.queue.events().get(id));
-        events
-            .any(|event| matches!(event.state, EventState::OutcomeUnknown { .. }) && !self.is_held_by_promotion(event))
-    }
-
     pub(super) fn start_of(&self, old: &EventRecord) -> LateEffect {
         let progress = self.progress_with_new_site(old);
         let has_files = !self.old.state.runs.files().get(&old.id).is_some_and(Vec::is_empty);

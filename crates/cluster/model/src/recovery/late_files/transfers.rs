@@ -136,6 +136,7 @@ impl Planner<'_> {
         remarks.extend(successor.filter(|successor| *successor != id).map(LateRemark::SentAgain));
         remarks.extend(merges.iter().find_map(|merge| sites.remark_on_end(merge)));
         remarks.extend(sites.has_skipped_delivery(id).then_some(LateRemark::DeliverySkipped));
+        remarks.extend(sites.has_overruled_refusal(id).then_some(LateRemark::RefusedAtOldSite));
         let unlogged = if sites.accepts_all_changes() { LateRemark::DeliveryUnlogged } else { LateRemark::CopyNotHeld };
         remarks.extend(self.unlogged.contains_key(&id).then_some(unlogged));
         if has_news && successor.is_none() {
@@ -190,7 +191,7 @@ impl Planner<'_> {
         effects.extend(sites.own_runs_of(twin).map(doubt));
         let has_copy =
             successor.is_some() || remarks.contains(&LateRemark::ChangedAtBothSites) || self.names.has_leftover(id);
-        if sites.is_delivered_at_new(twin) || sites.has_attempt_in_doubt(twin) {
+        if sites.may_have_delivered_at_new(twin) {
             remarks.push(LateRemark::DeliveredAtBothSites);
         } else if !is_held && has_copy {
             remarks.push(LateRemark::CopyNotHeld);

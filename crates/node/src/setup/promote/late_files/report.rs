@@ -124,6 +124,9 @@ fn in_words(remark: LateRemark) -> (Option<RestoreResult>, String) {
         LateRemark::DeliveredAtBothSites => {
             check("the new cluster has delivered it too, so the receiver may have it twice")
         }
+        LateRemark::RefusedAtOldSite => check(
+            "the old cluster has rejected or withdrawn it, but the new one may have delivered it: ask the receiver",
+        ),
         LateRemark::DownloadedAtBothSites => {
             check("it was downloaded from both clusters, so ask the partner whether it was processed twice")
         }
