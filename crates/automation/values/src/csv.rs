@@ -56,7 +56,7 @@ fn delimiter_of(line: &[u8], has_decimal_comma: bool) -> Option<u8> {
     }
 }
 
-fn column_of(row: &Row, index: usize) -> Option<&[u8]> {
+pub(crate) fn column_of(row: &Row, index: usize) -> Option<&[u8]> {
     let end = *row.ends.get(index)?;
     Some(&row.bytes[index.checked_sub(1).map_or(0, |before| row.ends[before])..end])
 }
@@ -203,6 +203,7 @@ impl<'a> CsvRows<'a> {
         row.position = position;
         row.bytes.clear();
         row.ends.clear();
+        row.loose_delimiter = None;
         let mut place = InField::Start;
         loop {
             let mut used = 0;
@@ -223,6 +224,7 @@ impl<'a> CsvRows<'a> {
                     (InField::AfterQuote | InField::Closed, _) => return failed(ReadProblem::TextAfterQuote),
                     _ => {
                         row.bytes.push(byte);
+                        row.loose_delimiter = Some(delimiter);
                         InField::Unquoted
                     }
                 };
@@ -253,7 +255,7 @@ impl Rows for CsvRows<'_> {
             }
             if let Some(columns) = self.header_columns {
                 self.shifts.add(row, columns)?;
-                if self.unnamed_columns > 0 {
+                if self.unnamed_columns > 0 && row.loose_delimiter.is_some() {
                     self.shifts.add_below_unnamed(row, columns - self.unnamed_columns);
                 }
             }

@@ -1,9 +1,10 @@
 //! Entries of one sum that have more columns than others. If the file has no header, or its entries omit empty columns, only this
 //! shows that a delimiter within a field has moved an amount to the right.
 
+use std::borrow::Cow;
 use std::ops::RangeInclusive;
 
-use crate::csv::texts_of;
+use crate::csv::{column_of, texts_of};
 use crate::csv_shifts::is_figure;
 use crate::remarks::{RowRemark, RowRemarks};
 use crate::rows::{Row, RowSource};
@@ -22,17 +23,32 @@ pub(crate) struct WidthSearch {
     columns_min: Option<usize>,
     /// The widest row with a number behind its amount.
     suspect: Option<Suspect>,
-    /// The first entry whose amount and next field read like the halves of `5,000.00`.
+    /// The first entry whose amount and next fields read like the groups of `5,250.00`.
     split: Option<ReadPosition>,
-    has_whole_entry: bool,
+    /// Another entry shows that a column of numbers follows the amounts.
+    has_second_figure: bool,
+    /// The first row that no column of numbers explains.
+    evident: Option<(ReadPosition, ReadProblem)>,
 }
 
-fn are_halves(thousands: &str, rest: &str) -> bool {
+/// The fields that continue the first one, if they read like the groups of one amount.
+fn later_groups<'a>(fields: &'a [Cow<'a, str>]) -> Option<&'a [Cow<'a, str>]> {
     let has_digits = |text: &str, counts: RangeInclusive<usize>| {
         counts.contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit())
     };
-    has_digits(thousands.trim_start_matches('-'), 1..=3)
-        && rest.split_once('.').is_some_and(|(units, cents)| has_digits(units, 3..=3) && has_digits(cents, 2..=2))
+    let (first, rest) = fields.split_first()?;
+    // Indian amounts have groups of two.
+    let last = rest.iter().position(|text| !has_digits(text, 2..=3))?;
+    let (units, cents) = rest[last].split_once('.')?;
+    let is_amount =
+        has_digits(first.trim_start_matches(['-', '+']), 1..=3) && has_digits(units, 3..=3) && has_digits(cents, 2..=2);
+    is_amount.then_some(&rest[..=last])
+}
+
+/// Whether only one of the row's first columns begins with a space, as in `Smith, John`.
+fn has_divided_text(row: &Row, columns: usize) -> bool {
+    let is_spaced = |at: &usize| column_of(row, *at).is_some_and(|bytes| bytes.starts_with(b" "));
+    (1..columns).filter(is_spaced).count() == 1 && !is_spaced(&columns)
 }
 
 fn keep_wider(known: &mut Option<Suspect>, row: &Row, shift: Option<usize>) {
@@ -48,10 +64,12 @@ impl WidthSearch {
         let texts = texts_of(row);
         self.columns_min = Some(self.columns_min.map_or(texts.len(), |least| least.min(texts.len())));
 
-        if texts.get(column + 1).is_some_and(|rest| are_halves(&texts[column], rest)) {
-            self.split.get_or_insert(row.position);
-        } else {
-            self.has_whole_entry = true;
+        match texts.get(column..).filter(|_| row.loose_delimiter == Some(b',')).and_then(later_groups) {
+            Some(groups) if groups.iter().any(|group| group.len() > 2 && group.starts_with('0')) => {
+                self.evident.get_or_insert((row.position, ReadProblem::SplitAmount));
+            }
+            Some(_) => self.split = self.split.or(Some(row.position)),
+            None => self.has_second_figure |= texts.get(column + 1).is_some_and(|text| is_figure(text)),
         }
         let mut shifts = 1..texts.len().saturating_sub(column);
         keep_wider(&mut self.suspect, row, shifts.find(|shift| is_figure(&texts[column + shift])));
@@ -72,16 +90,28 @@ impl WidthSearch {
         let is_tested_behind = source.required_texts().any(|(start, _)| start > column);
         let is_amount = |at: usize| texts.get(at).is_some_and(|text| is_figure(text));
         let has_amount = |shift: usize| is_amount(column + shift) || (is_tested_behind && is_amount(column));
-        let shift = (1..texts.len()).find(|shift| is_unmet && is_chosen_after(*shift) && has_amount(*shift));
+        // An amount and its currency may be followed by another pair.
+        let is_second_pair = |shift: usize| {
+            let is_code = |at: usize| texts.get(at).filter(|text| !is_figure(text)).map(|text| text.len());
+            is_amount(column)
+                && is_amount(column + shift)
+                && source.required_texts().all(|(start, _)| is_code(start) == is_code(start + shift))
+        };
+        let may_be_shifted = is_unmet && row.loose_delimiter.is_some();
+        let mut shifts = (1..texts.len()).filter(|shift| may_be_shifted && !is_second_pair(*shift));
+        let shift = shifts.find(|shift| is_chosen_after(*shift) && has_amount(*shift));
         keep_wider(&mut self.suspect, row, shift);
+        if shift == Some(1) && source.required_texts().any(|(start, _)| has_divided_text(row, start + 1)) {
+            self.evident.get_or_insert((row.position, ReadProblem::WiderEntry));
+        }
     }
 
     pub(crate) fn finish(&self, remarks: &mut RowRemarks) -> Result<(), ReadError> {
         let is_wider = |row: &Suspect| self.columns_min.is_none_or(|least| row.columns >= least);
         let wider = self.suspect.filter(is_wider).map(|row| (row.position, ReadProblem::WiderEntry));
         // If all entries are split alike, none is wider.
-        let split = self.split.filter(|_| !self.has_whole_entry).map(|position| (position, ReadProblem::SplitAmount));
-        let Some((position, problem)) = wider.or(split) else { return Ok(()) };
+        let split = self.split.filter(|_| !self.has_second_figure).map(|position| (position, ReadProblem::SplitAmount));
+        let Some((position, problem)) = wider.or(self.evident.clone()).or(split) else { return Ok(()) };
         if !remarks.is_lenient {
             return Err(ReadError::File { position, problem });
         }

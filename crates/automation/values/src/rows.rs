@@ -41,6 +41,8 @@ pub(crate) struct Row {
     pub(crate) bytes: Vec<u8>,
     /// In CSV, the end of each column within the bytes.
     pub(crate) ends: Vec<usize>,
+    /// In CSV, the delimiter that may lie within a field. `None` if all fields have quotes.
+    pub(crate) loose_delimiter: Option<u8>,
 }
 
 /// The text of a field. A line may end before the field does.
@@ -65,7 +67,7 @@ pub(crate) enum RowChecks<'a> {
 
 impl Row {
     pub(crate) fn empty() -> Self {
-        Self { position: ReadPosition::Line(1), bytes: Vec::new(), ends: Vec::new() }
+        Self { position: ReadPosition::Line(1), bytes: Vec::new(), ends: Vec::new(), loose_delimiter: None }
     }
 }
 

@@ -150,3 +150,25 @@ fn an_entry_that_is_wider_than_others_fails_if_its_amount_looks_shifted() {
     check(CSV, "", "a=sum(3[1=D])", "D,Ann,10.00\nD,Bob,5.00\nT,D,2,15.00\n", "15.00");
     check(CSV, "", "a=sum(2)|all-rows", "Ann,10.00\nBob,5,0.25\n", "15.00");
 }
+
+#[test]
+fn a_row_that_is_no_wider_than_others_fails_if_its_fields_show_a_shift() {
+    for (values, file) in [
+        ("a=sum(3[1=D])", "H,20270104\nD,Bob,5,000,010.00\nT,1\n"),
+        ("a=sum(2)", "Bob,1,23,456.50\n"),
+        ("a=sum(2)", "Bob,+5,250.00\n"),
+        ("a=sum(b)", "a,b,c\nAnn,10.00,rent\nBob,5,250.00\n"),
+        ("a=sum(b)", "a,b,c\nAnn,10.00,4711\nBob,5,000.00\n"),
+        ("a=sum(c[b=D])", "a,b,c,d\nAnn,D,10.00,rent\nSmith, John,D,5000.00\n"),
+    ] {
+        let error = crate::reading(CSV, "", values).read(&mut file.as_bytes()).unwrap_err().to_string();
+        assert!(error.contains("|all-rows"), "{file}: {error}");
+    }
+}
+
+#[test]
+fn quotes_semicolons_and_second_currencies_are_no_signs_of_a_shift() {
+    check(CSV, "", "a=sum(a[2=S])", "\"a\";\" \"\n\"4\";\"S\"\n\"3\";\"H\"\n", "4");
+    check(CSV, "", "a=sum(b)", "a;b;c\nrent;-500;734.56\n", "-500");
+    check(CSV, "", "a=sum(b[c=EUR])|or:0", "a,b,c,d,e\nAnn,85.10,GBP,100.00,EUR\n", "0");
+}
