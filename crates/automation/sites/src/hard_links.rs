@@ -12,6 +12,7 @@ const GROUP_RIGHTS: u32 = 0o070;
 const OTHERS_RIGHTS: u32 = 0o007;
 const OTHERS_WRITE: u32 = 0o002;
 const NON_OWNERS_WRITE: u32 = 0o022;
+const NON_OWNERS_ENTER: u32 = 0o011;
 const FILE_TYPE: u32 = 0o170_000;
 const FOLDER: u32 = 0o040_000;
 
@@ -64,6 +65,9 @@ fn lets_read(mode: u32, class: UserClass) -> bool {
 }
 
 impl OldUser {
+    /// The last word of a list of groups that is incomplete.
+    pub const MORE_GROUPS: &str = "...";
+
     /// An empty list stands for the account's name.
     pub fn new(account: &str, names: Vec<String>, groups: Vec<String>) -> Self {
         // A listing could show such a name as the id of another user.
@@ -72,7 +76,7 @@ impl OldUser {
         Self {
             account: account.to_owned(),
             is_assumed: names.is_empty(),
-            has_unknown_groups: groups.is_empty(),
+            has_unknown_groups: groups.last().is_none_or(|last| last == Self::MORE_GROUPS),
             names: or_account(names),
             groups: or_account(groups),
             ..Self::default()
@@ -126,6 +130,11 @@ impl FileOwnership {
         let owner = columns.next()?.chars().take(NAME_CHARACTERS_MAX).collect();
         let group = columns.next()?.chars().take(NAME_CHARACTERS_MAX).collect();
         Some(Box::new(Self { owner, group, mode, has_acl, is_hard_link }))
+    }
+
+    /// A folder on the way to another one need not be listed.
+    pub(crate) fn count_entering_as_reading(&mut self) {
+        self.mode |= (self.mode & NON_OWNERS_ENTER) << 2;
     }
 
     pub(crate) fn belongs_to_root(&self) -> bool {
@@ -264,7 +273,9 @@ mod tests {
     fn a_mode_that_shuts_out_a_group_proves_nothing_while_the_groups_are_unknown() {
         let entry = listed("-rw----r-- 1 erp guests", "a").unwrap();
         assert_eq!(entry.privacy_problem(&ann(false), None), None);
-        assert!(entry.privacy_problem(&OldUser::new("ann", Vec::new(), Vec::new()), None).is_some());
+        for groups in [Vec::new(), vec!["ann".to_owned(), OldUser::MORE_GROUPS.to_owned()]] {
+            assert!(entry.privacy_problem(&OldUser::new("ann", Vec::new(), groups), None).is_some());
+        }
     }
 
     #[test]

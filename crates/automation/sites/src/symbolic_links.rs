@@ -72,34 +72,47 @@ impl Session {
         self.settings().user.as_ref().is_some_and(is_own)
     }
 
-    /// Leaves out links and private entries. Over FTP, only `LIST` shows all links and the owners.
-    pub(crate) async fn without_foreign(&self, folder: &str, mut entries: FolderEntries) -> Result<FolderEntries> {
+    /// Leaves out links and private entries.
+    pub(crate) async fn without_foreign(&self, folder: &str, entries: FolderEntries) -> Result<FolderEntries> {
+        Ok(self.permitted(folder, self.with_owners(folder, entries).await?))
+    }
+
+    /// Over FTP, only `LIST` shows all links and the owners.
+    async fn with_owners(&self, folder: &str, mut entries: FolderEntries) -> Result<FolderEntries> {
         if self.is_ftp_tree() && entries.count() > 0 && entries.ownerships.is_empty() {
             let shown = self.link().await?.protocol().links_and_folders(folder).await?;
             entries.links.extend(shown.links);
             entries.ownerships.extend(shown.ownerships);
         }
+        Ok(entries)
+    }
+
+    fn permitted(&self, folder: &str, mut entries: FolderEntries) -> FolderEntries {
         let is_home = folder == self.old_user.home.trim_matches('/');
         let user = OldUser::clone(&self.old_user).with_owner_of(entries.ownerships.get(".").filter(|_| is_home));
         // A server with virtual users may run as root and own everything.
         let is_exempt = user.trusts_server && entries.ownerships.get(".").is_none_or(FileOwnership::belongs_to_root);
         entries.leave_out_foreign((!self.is_own_login() && !is_exempt).then_some(&user));
-        Ok(entries)
+        entries
     }
 
-    /// Fails if a folder between the partner's home and this one may be closed to the partner.
+    /// Fails if a folder on the way to this one may be closed to the partner, who can reach its home.
     pub(crate) async fn check_way_from_home(&self, folder: &str) -> Result<()> {
         let home = self.partner_home.as_deref().map(|home| home.trim_start_matches('/'));
-        let Some(home) = home.filter(|home| folder.starts_with(home) && !self.is_own_login()) else { return Ok(()) };
+        let Some(home) = home.filter(|_| !self.is_own_login()) else { return Ok(()) };
         let parts = folder.match_indices('/').map(|(end, _)| &folder[..end]).chain([folder]);
-        for part in parts.filter(|part| part.len() > home.len()) {
+        for part in parts.filter(|part| !part.is_empty() && !home.starts_with(&format!("{part}/"))) {
             let (parent, name) = part.rsplit_once('/').unwrap_or(("", part));
             let entries = self.link().await?.protocol().entries(parent).await;
             if self.old_user.trusts_server && matches!(entries, Err(SiteError::Refused(_))) {
                 continue;
             }
             let Some(entries) = found(entries)? else { return Ok(()) };
-            let entries = self.without_foreign(parent, entries).await?;
+            let mut entries = self.with_owners(parent, entries).await?;
+            if let Some(passed) = entries.ownerships.get_mut(name).filter(|_| part != folder) {
+                passed.count_entering_as_reading();
+            }
+            let entries = self.permitted(parent, entries);
             if let Some((.., problem)) = entries.unusable.iter().find(|(other, ..)| other == name) {
                 return Err(SiteError::Refused(format!("{part:?}: {problem}")));
             }

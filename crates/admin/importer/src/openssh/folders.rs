@@ -85,13 +85,16 @@ struct Neighbours<'a> {
     homes: BTreeSet<(String, &'a str)>,
 }
 
-/// Names and numbers as the value of a variable. A word that does not fit only makes an import leave more files out.
+/// Names and numbers as the value of a variable. A list that lacks a word says so at its end.
 fn as_words(names: &[String], ids: &[u32]) -> String {
     const VALUE_BYTES_MAX: usize = 255;
     let is_word = |name: &&String| !name.contains(|one: char| one.is_whitespace() || one.is_control() || one == ';');
     let mut words: Vec<_> = ids.iter().map(u32::to_string).chain(names.iter().filter(is_word).cloned()).collect();
+    if words.len() < ids.len() + names.len() || words.join(" ").len() > VALUE_BYTES_MAX {
+        words.push(flotilla_sites::OldUser::MORE_GROUPS.to_owned());
+    }
     while words.join(" ").len() > VALUE_BYTES_MAX {
-        words.pop();
+        words.remove(words.len() - 2);
     }
     words.join(" ")
 }

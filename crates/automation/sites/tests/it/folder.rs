@@ -158,3 +158,20 @@ async fn a_folder_that_is_closed_to_the_partner_is_not_listed() -> Result<()> {
     fails(session.list("home/out", false).await, "may not be allowed to read it");
     Ok(())
 }
+
+#[tokio::test]
+async fn the_partner_must_be_able_to_enter_each_folder_on_the_way() -> Result<()> {
+    let root = tempfile::tempdir()?;
+    std::fs::create_dir_all(root.path().join("way/out"))?;
+    let set_mode =
+        |mode| std::fs::set_permissions(root.path().join("way"), std::os::unix::fs::PermissionsExt::from_mode(mode));
+    for home in ["", "elsewhere"] {
+        let partner = flotilla_sites::OldUser::new("ann", vec!["ann".to_owned()], Vec::new());
+        let session = connect(site(root.path(), "")).await?.refusing_links(home).on_behalf_of(partner);
+        set_mode(0o711)?;
+        assert!(session.list("way/out", false).await?.is_empty());
+        set_mode(0o700)?;
+        fails(session.list("way/out", false).await, "may not be allowed to read it");
+    }
+    Ok(())
+}
