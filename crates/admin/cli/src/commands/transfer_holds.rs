@@ -73,7 +73,12 @@ async fn decide(arguments: DecisionArguments, choice: HoldAnswer, format: Format
         copies: hold.copies,
         withdraw_earlier: choice == HoldAnswer::ReplaceEarlier,
     };
-    let done = call(client.decide_event(hold.event, is_release, &request).await)?;
+    let decision = client.decide_event(hold.event, is_release, &request).await;
+    // The release may wait for an approval.
+    if is_release && decision.is_err() {
+        hold.earlier_deliveries.iter().for_each(|line| remark(line));
+    }
+    let done = call(decision)?;
     let rest = if others > 0 { format!(", with {others} more files of event {}", hold.event) } else { String::new() };
     let mut notes = notes_on_copies(hold, choice);
     if is_release {

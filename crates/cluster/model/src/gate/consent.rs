@@ -242,17 +242,26 @@ fn has_doubt_about_every_recipient(state: &State, file: TransferId, event: &Even
         || repetitions_of(state, file, event.run_id()).iter().any(Objection::concerns_every_recipient)
 }
 
-/// Empty unless the event is held because of another copy or version of one of its files.
+/// A release of the `held` files is no consent to repeat these deliveries, so the gate will hold them again.
+fn fates_of_later_twins(state: &State, event: &EventRecord, held: &[TransferId]) -> Vec<String> {
+    let [file] = *held else { return Vec::new() };
+    if !state.formats().has(crate::Feature::BalancedDays) || !state.gate.is_guarded(file) {
+        return Vec::new();
+    }
+    let later = state.gate.twins_of(file).into_iter().filter(|twin| *twin > file);
+    later.flat_map(|twin| fate_in_words(state, twin, event)).take(LINES_MAX).collect()
+}
+
+/// Has no count unless the event is held because of another copy or version of one of its files.
 pub fn earlier_copies(state: &State, event: &EventRecord) -> EarlierCopies {
     let mut copies = EarlierCopies::default();
     let Some(hold) = state.runs.hold(event.id) else { return copies };
-    if hold.earlier.is_none() && !can_share(state, &event.account) {
-        return copies;
-    }
     let gate = &state.gate;
     let files = transfers_held_by(state, event);
     let readable = readable_twin(state, &event.account, &files);
-    let Some(earlier) = hold.earlier.or(readable) else { return copies };
+    let Some(earlier) = hold.earlier.or(readable) else {
+        return EarlierCopies { lines: fates_of_later_twins(state, event, &files), ..copies };
+    };
     let mut related = BTreeSet::new();
     let mut is_twin = false;
     for file in files.iter().copied().filter(|file| gate.standings.contains(file)) {

@@ -14,6 +14,7 @@
 //! | `fallbacks` | the steps after `on-failure` |
 //! | `archives` | duplicates among unpacked files, and the members of a rejected archive |
 //! | `share_entries` | steps that deliver by writing into a shared folder |
+//! | `sender_entries` | moves and copies into a shared folder by the sender itself |
 //! | `shared_uploads` | guarded uploads that are delivered by becoming readable |
 //! | `shares` | twins that other accounts may have downloaded |
 //! | `later_runs` | files that await a schedule which shares them, or their shared folder's owner |
