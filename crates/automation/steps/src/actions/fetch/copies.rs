@@ -63,11 +63,18 @@ fn sign_of_time(modified_ms: Option<u64>, left_ms: u64, fate: RemoteFate, asks: 
     modified_ms.is_none_or(|at_ms| at_ms <= left_ms + CLOCK_DIFFERENCE_MS_MAX).then_some(sign)
 }
 
-/// Replaces each number with one zero.
-fn without_numbers(path: &str) -> Vec<u8> {
-    let mut shape: Vec<u8> = path.bytes().map(|byte| if byte.is_ascii_digit() { b'0' } else { byte }).collect();
-    shape.dedup_by(|next, last| *next == b'0' && *last == b'0');
-    shape
+/// Whether the paths differ only in numbers, none of which has gained or lost more than one digit.
+fn differ_by_number(one: &str, other: &str) -> bool {
+    fn parts(path: &str) -> Vec<&[u8]> {
+        path.as_bytes().chunk_by(|left, right| left.is_ascii_digit() && right.is_ascii_digit()).collect()
+    }
+    let left = parts(one);
+    let right = parts(other);
+    let is_successor = |(left, right): (&&[u8], &&[u8])| {
+        left == right
+            || (left[0].is_ascii_digit() && right[0].is_ascii_digit() && left.len().abs_diff(right.len()) <= 1)
+    };
+    left.len() == right.len() && left.iter().zip(&right).all(is_successor)
 }
 
 /// Judges equal contents that are stored as `path`, after the file that was stored as `former` has left the site.
@@ -86,7 +93,7 @@ fn sign_of_path(former: Option<&str>, path: &str, fate: RemoteFate, is_recursive
     let is_namesake = former.rsplit('/').next() == path.rsplit('/').next();
     let is_new = differ_by_date(former, path) || (is_removed && is_same_folder && !is_namesake);
     // Reports without entries are equal, and may be numbered.
-    let is_numbered = is_same_folder && !is_namesake && without_numbers(former) == without_numbers(path);
+    let is_numbered = is_same_folder && !is_namesake && differ_by_number(former, path);
     (!is_new).then_some(if is_numbered { CopySign::Possible } else { CopySign::Likely })
 }
 
@@ -240,6 +247,7 @@ mod tests {
             (Some("pay1.csv"), "pay2.csv", Deleted, true, None),
             (Some("report9.csv"), "report10.csv", Missing, false, Some(CopySign::Possible)),
             (Some("pay.csv"), "pay20270104.csv", Missing, false, likely),
+            (Some("pay_20270104.csv"), "pay_20270104093000.csv", Missing, false, likely),
             (Some("pay.csv"), "other.csv", Deleted, false, None),
             (Some("20270103/r-20270103.csv"), "20270104/r-20270104.csv", Missing, true, None),
             (None, "old/pay.csv", Missing, true, likely),
