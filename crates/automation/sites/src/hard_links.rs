@@ -169,7 +169,9 @@ impl FileOwnership {
             return has_same_users || lets_read(self.mode, UserClass::Others);
         }
         // A mode such as 604 shuts out the members of the group.
-        lets_read(self.mode, UserClass::Others) && !user.has_unknown_groups
+        let is_number = |word: &String| word.parse::<u32>().is_ok();
+        let is_comparable = user.groups.iter().any(|group| is_number(group) == is_number(&self.group));
+        lets_read(self.mode, UserClass::Others) && !user.has_unknown_groups && is_comparable
     }
 
     /// Whether no user who could have made this entry is the partner.
@@ -273,7 +275,7 @@ mod tests {
     fn a_mode_that_shuts_out_a_group_proves_nothing_while_the_groups_are_unknown() {
         let entry = listed("-rw----r-- 1 erp guests", "a").unwrap();
         assert_eq!(entry.privacy_problem(&ann(false), None), None);
-        for groups in [Vec::new(), vec!["ann".to_owned(), OldUser::MORE_GROUPS.to_owned()]] {
+        for groups in [Vec::new(), vec!["1000".to_owned()], vec!["ann".to_owned(), OldUser::MORE_GROUPS.to_owned()]] {
             assert!(entry.privacy_problem(&OldUser::new("ann", Vec::new(), groups), None).is_some());
         }
     }
