@@ -55,16 +55,21 @@ impl HeldChange {
         if self.parts.is_empty() { vec![self.command.clone()] } else { self.parts.iter().flat_map(of_part).collect() }
     }
 
-    /// The commands that would give the accounts of an import their settings.
-    pub(super) fn imported_settings(&self) -> impl Iterator<Item = Command> {
-        let accounts = self.parts.iter().flat_map(|part| match part {
-            Command::Partners(StageAccounts { accounts, .. }) => accounts.as_slice(),
+    /// Like [`Self::commands`], with the settings of imported accounts, on which rights and kinds may depend.
+    pub(super) fn commands_to_judge(&self, state: &State) -> Vec<Command> {
+        let mut commands = self.commands();
+        let imported = self.parts.iter().flat_map(|part| match part {
+            Command::Partners(StageAccounts { accounts, .. }) if state.formats().has(crate::Feature::StaffPermits) => {
+                accounts.as_slice()
+            }
             _ => &[],
         });
-        accounts.map(|account| {
-            let put = crate::PutAccount::new(account.name.clone(), 0);
-            Command::Partners(crate::PutAccount(crate::PutAccount { settings: account.settings.clone(), ..put }))
-        })
+        let puts = commands.iter_mut().filter_map(|command| match command {
+            Command::Partners(crate::PutAccount(put)) => Some(put),
+            _ => None,
+        });
+        puts.zip(imported).for_each(|(put, account)| put.settings.clone_from(&account.settings));
+        commands
     }
 
     /// The operation and its subject.

@@ -155,8 +155,7 @@ pub(super) fn held_change(state: &State, by: Author<'_>, command: &Command) -> O
         state.approvals.policy().filter(|_| !is_outsider(by.0) && !crate::partners::repeats_key(state, command))?;
     let parts = staging_commands_for(&state.backlog, command);
     let change = HeldChange { parts, command: without_edge_keys(state, command).unwrap_or_else(|| command.clone()) };
-    let settings = change.imported_settings().filter(|_| state.formats().has(crate::Feature::StaffPermits));
-    let commands = change.commands().into_iter().chain(settings);
+    let commands = change.commands_to_judge(state).into_iter();
     let kinds = commands.flat_map(|command| kinds_of_change(state, &command, name_of(by)));
     let kind = kinds.filter(|kind| policy.holds(*kind) || is_consent(state, command)).min()?;
     Some((kind, change))
@@ -197,7 +196,7 @@ fn hold(
 ) -> Result<Outcome, Rejection> {
     let commands: Vec<_> = change.parts.iter().chain([&change.command]).map(EncodedCommand::new).collect();
     let (target, safeguards) = if legacy::compares_keyholders(state) {
-        let requested = change.commands();
+        let requested = change.commands_to_judge(state);
         let safeguards = safeguards_for(state, by, &requested);
         (guarded_target(state, by, requested), safeguards)
     } else {

@@ -176,7 +176,7 @@ pub(super) fn approvable_change_with(
 ) -> Result<(HeldChange, Deviations), Rejection> {
     let change = state.approvals.stored_change(request, row)?;
     let by = (&row.origin, row.credential.as_str());
-    let requested = change.commands();
+    let requested = change.commands_to_judge(state);
     let safeguards = Some(row.safeguards()).filter(|one| one.requester.is_some());
     let is_stale = match safeguards {
         Some(_) => {

@@ -71,7 +71,7 @@ pub fn requested_by_delegate(state: &State, request: u64) -> Option<(&str, Vec<C
     if requester.role != AdministratorRole::Delegate {
         return None;
     }
-    Some((requester.name.as_str(), state.approvals.stored_change(request, row).ok()?.commands()))
+    Some((requester.name.as_str(), state.approvals.stored_change(request, row).ok()?.commands_to_judge(state)))
 }
 
 /// A provider's scope is its own people, and its only effect is on their access. A provider cannot give the right to handle files.
