@@ -143,7 +143,13 @@ impl TransferFilter {
         let kind_of = transfers::undelivered_kinds(state);
         history.transfers(state, &Query { since_ms, ..search.query.clone() }, |row| {
             match VisibleTransfer::of(state, row, &self.scope, self.query.account.as_deref()) {
-                Some(visible) if self.has_account(&visible) && self.fits(&kind_of, visible.row()) => visit(&visible),
+                Some(visible)
+                    if self.has_account(&visible)
+                        && self.fits(&kind_of, visible.row())
+                        && self.has_remote(state, visible.row()) =>
+                {
+                    visit(&visible)
+                }
                 _ => ControlFlow::Continue(()),
             }
         })
@@ -252,6 +258,13 @@ impl TransferFilter {
         }
     }
 
+    fn has_remote(&self, state: &State, row: &Transfer) -> bool {
+        self.query.remote.as_deref().is_none_or(|part| {
+            row.remote.contains(part)
+                && self.scope.shown_remote(state, &row.account, row.protocol, &row.remote).contains(part)
+        })
+    }
+
     /// The cheapest conditions come first.
     fn fits(&self, kind_of: &impl Fn(&Transfer) -> Option<UndeliveredKind>, row: &Transfer) -> bool {
         let query = &self.query;
@@ -259,7 +272,6 @@ impl TransferFilter {
             && query.since.is_none_or(|since| row.stored_ms >= to_ms(since))
             && query.until.is_none_or(|until| row.stored_ms < to_ms(until))
             && query.login.as_deref().is_none_or(|login| is_sent_by(row, login))
-            && query.remote.as_deref().is_none_or(|part| row.remote.contains(part))
             && (self.sha256.is_empty() || has_hash(row, &self.sha256))
             && query.value.as_deref().is_none_or(|value| has_value(row, value, |by| self.scope.covers(by)))
             && (self.contains.is_empty()
