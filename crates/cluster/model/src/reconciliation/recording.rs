@@ -1,7 +1,7 @@
 //! Brings facts into the rows of their transfers, wherever those are.
 
 use super::addressee::Addressee;
-use super::fact::{Affected, ClosureKind, Decider, Fact, FactKind, WorkPhase, bounded};
+use super::fact::{Affected, ClosureKind, Decider, Fact, FactKind, Occasion, WorkPhase, bounded};
 use super::late_receipts::{NO_RUN, vouched_arrival};
 use super::ledger::FileLedger;
 use super::obligation::Obligation;
@@ -299,6 +299,14 @@ impl Transfer {
             _ => matches!(fact.kind, FactKind::Arrived(_)),
         };
         self.is_owed() && self.late_facts(old, left_ms).iter().any(is_end)
+    }
+
+    /// Whether the run has begun again after this time, possibly with other steps.
+    pub(crate) fn has_restarted_after(&self, run: crate::EventId, at_ms: u64) -> bool {
+        self.facts().iter().filter(|fact| fact.at_ms > at_ms).any(|fact| {
+            matches!(&fact.kind, FactKind::Owed(plan)
+                if plan.run == run && matches!(plan.occasion, Occasion::Restart | Occasion::NewRoute))
+        })
     }
 
     /// The runs whose deliveries were doubted since this time, unless somebody has ruled out the arrival.

@@ -158,12 +158,20 @@ impl Sites<'_> {
     /// Whether the new site has left out a held delivery of the file that the old site had not begun.
     pub(super) fn has_skipped_delivery(&self, transfer: TransferId) -> bool {
         let Some(row) = self.new.transfers.get(&transfer) else { return false };
+        let old_row = self.old.state.transfers.get(&transfer);
         let events = self.old.runs.get(transfer).iter().filter_map(|id| self.old.state.queue.events().get(id));
         let is_inherited_and_alive =
             |event: &&EventRecord| !self.is_late_event(event.id) && !matches!(event.state, EventState::Dead { .. });
         events.filter(is_inherited_and_alive).any(|event| {
             let deliveries = self.old.deliveries_in_run(event, transfer);
             let mut not_begun = deliveries.iter().filter(|one| one.state == LateDeliveryState::NotBegun);
+            // The sites may then number their steps differently.
+            if old_row.is_some_and(|old| old.has_restarted_after(event.id, self.old.promotion.left_ms)) {
+                return not_begun.next().is_some()
+                    && row.runs_only_confirmed_since(self.promoted_ms()).contains(&event.id)
+                    && !self.may_have_delivered_at_new(transfer)
+                    && !self.old.may_have_delivered(transfer);
+            }
             // Only a `send` is sure to leave a trace in the rows of files that a run has selected.
             not_begun
                 .any(|one| (event.file().is_some() || one.kind == "send") && self.is_skipped(event, row, one.step - 1))
