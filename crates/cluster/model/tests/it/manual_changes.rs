@@ -189,6 +189,11 @@ fn undoing_an_emergency_of_a_partner_is_recognised() {
         (networks(&["10.0.0.0/8"]), networks(&["10.1.0.0/16"]), "networks was narrowed"),
         (setting(json!({"protocols": []})), setting(json!({"protocols": ["sftp"]})), "protocols was narrowed"),
         (rights(&["list", "write"]), rights(&["list"]), "rights was narrowed"),
+        (
+            setting(json!({"folders": []})),
+            setting(json!({"folders": [{"path": "in", "direction": "collect", "title": "", "names": []}]})),
+            "a folder was declared with fewer rights",
+        ),
         (setting(json!({"keys_only": false})), setting(json!({"keys_only": true})), "is_keys_only was set"),
         (setting(json!({"groups": []})), setting(json!({"groups": ["g"]})), "its access was narrowed through groups"),
         (group(json!({"expires_ms": null})), group(json!({"expires_ms": 5})), "expires_at was brought forward"),

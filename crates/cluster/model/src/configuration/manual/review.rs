@@ -14,6 +14,7 @@ use super::{ManualChange, is_partner};
 use crate::Feature;
 use crate::configuration::Configuration;
 use crate::configuration::access::{Rule, SetRule};
+use crate::partners::{AccountSettings, Right};
 use crate::state::State;
 use crate::table::row_digest;
 
@@ -165,6 +166,9 @@ impl<'a> ManualReview<'a> {
             let rule = Rule::of(item, field)?;
             return self.undoes_value(item, change, rule, old, new).then(|| rule.in_words(field));
         }
+        if field == "folders" && returning.is_empty() && self.opens_declared_folder(item) {
+            return Some("a folder was declared with fewer rights".to_owned());
+        }
         let is_undone = match SetRule::of(item, field) {
             SetRule::Withdrawn => !returning.is_empty(),
             SetRule::Pinned => !returning.is_empty() || !new.sets.contains_key(field),
@@ -177,6 +181,21 @@ impl<'a> ManualReview<'a> {
             }
         };
         is_undone.then(|| SetRule::in_words(item, field, returning))
+    }
+
+    /// Without its declaration, a folder has the rights of its parent.
+    fn opens_declared_folder(&self, item: &ConfigurationItem) -> bool {
+        let settings_in = |state: &'a State| match item {
+            ConfigurationItem::Account(name) => Some(state.settings_of(name)),
+            ConfigurationItem::Group(name) => Some(AccountSettings::own(&state.partners.groups().get(name)?.settings)),
+            _ => None,
+        };
+        let Some((before, after)) = settings_in(self.before).zip(settings_in(self.after)) else { return false };
+        before
+            .own_folders()
+            .iter()
+            .map(|folder| folder.path.as_str())
+            .any(|path| Right::ALL.into_iter().any(|right| after.allows(right, path) && !before.allows(right, path)))
     }
 
     fn undoes_value(
