@@ -54,7 +54,10 @@ async fn import(
     });
     let planned = planned.await;
     let Plan { accounts, passwords, mut rows } = planned.map_err(|error| ApiError::internal(error.to_string()))??;
-    if !dry_run && !accounts.is_empty() {
+    if dry_run && !accounts.is_empty() {
+        let (parts, _) = NewAccount::commands(&accounts, 0, now_ms())?;
+        staging::authorise(&admin, &caller, &parts).await?;
+    } else if !accounts.is_empty() {
         create(&admin, &caller, accounts, passwords).await?;
         let new = rows.iter_mut().filter(|row| row.result == ImportResult::WouldBeCreated);
         new.for_each(|row| row.result = ImportResult::Created);

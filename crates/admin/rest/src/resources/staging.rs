@@ -22,6 +22,14 @@ const DRAFT_PAUSE: Duration = Duration::from_millis(200);
 const OUTCOME_PATIENCE: Duration = Duration::from_secs(120);
 const OUTCOME_PAUSE: Duration = Duration::from_millis(500);
 
+/// The final command of a change does not show the effects of its parts.
+pub(super) async fn authorise(admin: &Admin, caller: &Caller, parts: &[Command]) -> Result<(), ApiError> {
+    for part in parts {
+        admin.authorise(caller, StaffAction::Change(part)).await?;
+    }
+    admin.check_directory_names(caller, parts).await
+}
+
 /// Stages the parts, and proposes the final command. `remedy` is for an outcome that stays unknown.
 pub(super) async fn commit(
     admin: &Admin,
@@ -30,11 +38,7 @@ pub(super) async fn commit(
     last: Command,
     remedy: &str,
 ) -> Result<(), ApiError> {
-    // The final command does not show the effects of its parts.
-    for part in &parts {
-        admin.authorise(caller, StaffAction::Change(part)).await?;
-    }
-    admin.check_directory_names(caller, &parts).await?;
+    authorise(admin, caller, &parts).await?;
     stage(admin, parts).await?;
     draft(admin, &last, &origin_of(caller), &caller.credential.to_string()).await?;
     // A large change takes longer to apply than a proposal waits. The key shows afterwards whether it was applied.
