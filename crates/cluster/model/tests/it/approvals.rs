@@ -409,7 +409,8 @@ fn an_import_that_chooses_an_old_home_waits_like_a_route() {
             settings: vec![StoredSetting::Variables(vec![variable.to_owned()])],
             keys: Vec::new(),
         };
-        let finish = stage(&mut state, NewAccount::commands(&[imported], import, CREATED_MS).unwrap());
+        let (parts, finish) = NewAccount::commands(&[imported], import, CREATED_MS).unwrap();
+        crate::automation::apply(&mut state, parts);
         if waits {
             held(&mut state, "ada", &finish);
         } else {
