@@ -322,6 +322,12 @@ impl Transfer {
         doubted.into_iter().map(|handover| handover.run).collect()
     }
 
+    /// Whether a person has answered "do it again" since this time.
+    pub(crate) fn is_ordered_again_since(&self, since_ms: u64) -> bool {
+        let is_order = |fact: &Fact| matches!(fact.kind, FactKind::Denied(_)) && fact.by.is_some();
+        self.facts().iter().any(|fact| fact.at_ms >= since_ms && is_order(fact))
+    }
+
     /// The runs whose arrivals a person has confirmed since this time. Empty if a step has delivered the file too.
     pub(crate) fn runs_only_confirmed_since(&self, since_ms: u64) -> Vec<crate::EventId> {
         let recent = self.facts().iter().filter(|fact| fact.at_ms >= since_ms);

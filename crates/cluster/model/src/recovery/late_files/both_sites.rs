@@ -116,7 +116,9 @@ impl Sites<'_> {
         let has_tried = |run: EventId| {
             let reports = row.steps.iter().filter(|one| one.is_of_delivery() && one.started_ms >= self.promoted_ms());
             let mut failed = reports.filter(|one| matches!(one.result, crate::StepResult::Failed { .. }));
-            self.is_own_event(run) || failed.any(|one| !self.is_holding(one, run))
+            self.is_own_event(run)
+                || row.is_ordered_again_since(self.promoted_ms())
+                || failed.any(|one| !self.is_holding(one, run))
         };
         let confirmed = row.runs_only_confirmed_since(self.promoted_ms());
         let is_hearsay = !confirmed.is_empty() && !confirmed.into_iter().any(has_tried);

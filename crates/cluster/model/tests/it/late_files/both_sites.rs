@@ -264,3 +264,51 @@ fn an_archive_gets_the_members_that_the_old_site_has_made() {
     assert_eq!(Vec::from_iter(sites.new.transfer(TransferId(1)).unwrap().members()), [TransferId(2)]);
     assert_eq!(sites.new.transfer(TransferId(2)).unwrap().member_of(), Some(TransferId(1)));
 }
+
+fn ends_in_doubt(state: &mut State, event: EventId) {
+    sends(state, event, &[(0, InDoubt)]);
+    ended(state, event, WorkEnd::OutcomeUnknown { step: 0, reason: "no reply".to_owned() });
+}
+
+fn decides(state: &mut State, event: EventId, action: EventAction) {
+    apply(state, [attributed("session", &operate(event, action))]);
+}
+
+#[test]
+fn only_an_attempt_of_the_new_site_can_double_the_old_sites_delivery() {
+    for is_repeated in [false, true] {
+        let mut state = cluster(vec![action(ActionKind::Send)]);
+        let event = arrives(&mut state, "pay", 1);
+        ends_in_doubt(&mut state, event);
+        let mut sites = Sites::parting_at(state, &[]);
+        decides(&mut sites.old, event, EventAction::Resolve(ResolveAnswer::Happened));
+        claimed(&mut sites.old, 1, 1);
+
+        passes(&mut sites.new, 60_000);
+        let answer = if is_repeated { ResolveAnswer::DoItAgain } else { ResolveAnswer::Happened };
+        decides(&mut sites.new, event, EventAction::Resolve(answer));
+        if is_repeated {
+            claimed_past_gate(&mut sites.new, 4);
+            ends_in_doubt(&mut sites.new, event);
+            decides(&mut sites.new, event, EventAction::Discard);
+        }
+        let remarks = Vec::from_iter(is_repeated.then(|| ("pay".to_owned(), LateRemark::DeliveredAtBothSites)));
+        assert_eq!(sites.restore().remarks, remarks);
+    }
+}
+
+#[test]
+fn a_delivery_of_a_file_that_the_old_site_has_rejected_is_named() {
+    let mut state = cluster(vec![action(ActionKind::Hold), action(ActionKind::Send)]);
+    let event = arrives(&mut state, "pay", 1);
+    crate::holds::holds(&mut state, event, "large");
+    let mut sites = Sites::parting_at(state, &[]);
+    apply(&mut sites.old, [crate::holds::reject(event, 1)]);
+
+    passes(&mut sites.new, 60_000);
+    apply(&mut sites.new, [crate::holds::release(event, 1)]);
+    claimed_past_gate(&mut sites.new, 4);
+    sends(&mut sites.new, event, &[(0, InDoubt)]);
+    ended(&mut sites.new, event, WorkEnd::OutcomeUnknown { step: 1, reason: "no reply".to_owned() });
+    assert_eq!(sites.restore().remarks, [("pay".to_owned(), LateRemark::RefusedAtOldSite)]);
+}
