@@ -82,7 +82,9 @@ pub(crate) fn follow_download(state: &mut State, download: &Activity) {
 
     let Some(DownloadedFile { transfer, sha256, .. }) = download.downloaded_file() else { return };
     let gone = Some(Undelivered::Gone);
+    // The mark does not say which part of an archive has gone.
     let is_misreported = has_entered_share(state, transfer)
+        && state.gate.is_in_one_piece(transfer)
         && state.transfer(transfer).is_some_and(|row| row.account != *account && row.mark() == gone.as_ref())
         && (download.fetched.is_some()
             || ResumedDownloads::of(state, account).completed_ms(transfer, sha256).is_some());

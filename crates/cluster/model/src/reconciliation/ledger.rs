@@ -332,9 +332,9 @@ impl<'a> FileLedger<'a> {
 
     /// Late files can add an earlier fact that has ended the wait: the same one, or the file's removal at the other site.
     fn note_readable(&mut self, fact: &Fact) {
-        // The owner's download may be recorded after the file's deletion.
+        // The owner's download may be recorded after the file's deletion. It proves nothing about the other parts of an archive.
         let is_in_folder = |one: &Obligation<'a>| matches!(one.destination, Addressee::Mailbox | Addressee::Account(_));
-        for one in self.obligations.iter_mut().filter(|one| one.work.is_none() && is_in_folder(one)) {
+        for one in self.obligations.iter_mut().filter(|one| !self.is_split && one.work.is_none() && is_in_folder(one)) {
             if let Some((_, discharge @ Discharge::Ended(ClosureKind::Deleted, _))) = &mut one.end {
                 *discharge = Discharge::Ended(ClosureKind::Void, "");
             }

@@ -225,7 +225,6 @@ fn a_checked_upload_is_delivered_if_the_owner_downloads_it_before_it_goes() {
         relocate("a", "out/in/x", "done/x"),
         relocate("a", "out/in", "done"),
         remove("b", "payments/in/x"),
-        stored("b", "payments/in/x", 2, 1),
     ] {
         let mut state = state.clone();
         let depends =
@@ -236,6 +235,13 @@ fn a_checked_upload_is_delivered_if_the_owner_downloads_it_before_it_goes() {
         apply(&mut state, [clearing]);
         assert_eq!((answered(&mut state), reported(&state), is_skipped(&state)), (vec![Accepted], DELIVERED, false));
     }
+}
+
+#[test]
+fn the_next_upload_leaves_a_downloaded_payment_delivered() {
+    let mut state = checked_for_owner("out", "payments/x");
+    apply(&mut state, [download("a", "out/x"), stored("b", "payments/x", 2, 1)]);
+    assert_eq!((reported(&state), is_skipped(&state)), (DELIVERED, false));
 }
 
 /// A step of the member `b` has moved its checked upload into the shared folder, where it waits for the owner's schedule.
@@ -253,7 +259,9 @@ fn shared_by_step() -> State {
 
 #[test]
 fn a_payment_that_a_step_has_shared_is_answered_by_the_owners_download() {
-    for (reader, file, outcome, counts) in [("a", "out/x", Accepted, DELIVERED), ("b", "payments/x", Failed, ENDED)] {
+    // The step's delivery to the folder stands, and the loss counts beside it.
+    let lost = [0, 2, 1, 0, 1, 0];
+    for (reader, file, outcome, counts) in [("a", "out/x", Accepted, DELIVERED), ("b", "payments/x", Failed, lost)] {
         let mut state = shared_by_step();
         assert!(depends_on_download(&state, &name("a"), &path("out/x"), None));
         apply(&mut state, [download(reader, file), remove("a", "out/x")]);
@@ -311,7 +319,8 @@ fn a_download_that_is_recorded_after_the_deletion_corrects_the_report() {
         assert!(is_skipped(&state));
 
         apply(&mut state, [RecordActivity { rows, now_ms: CREATED_MS }.into()]);
-        assert_eq!((answered(&mut state), reported(&state), is_skipped(&state)), (vec![Accepted], DELIVERED, false));
+        assert_eq!(answered(&mut state), [Failed, Accepted]);
+        assert_eq!((reported(&state), is_skipped(&state)), (DELIVERED, false));
     }
 }
 
