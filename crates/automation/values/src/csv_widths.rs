@@ -65,10 +65,12 @@ impl WidthSearch {
         self.columns_min = Some(self.columns_min.map_or(texts.len(), |least| least.min(texts.len())));
 
         match texts.get(column..).filter(|_| row.loose_delimiter == Some(b',')).and_then(later_groups) {
-            Some(groups) if groups.iter().any(|group| group.len() > 2 && group.starts_with('0')) => {
-                self.evident.get_or_insert((row.position, ReadProblem::SplitAmount));
+            Some(groups) => {
+                let first = *self.split.get_or_insert(row.position);
+                if groups.iter().any(|group| group.len() > 2 && group.starts_with('0')) {
+                    self.evident.get_or_insert((first, ReadProblem::SplitAmount));
+                }
             }
-            Some(_) => self.split = self.split.or(Some(row.position)),
             None => self.has_second_figure |= texts.get(column + 1).is_some_and(|text| is_figure(text)),
         }
         let mut shifts = 1..texts.len().saturating_sub(column);
@@ -95,7 +97,9 @@ impl WidthSearch {
             let is_code = |at: usize| texts.get(at).filter(|text| !is_figure(text)).map(|text| text.len());
             is_amount(column)
                 && is_amount(column + shift)
-                && source.required_texts().all(|(start, _)| is_code(start) == is_code(start + shift))
+                && source
+                    .required_texts()
+                    .all(|(start, _)| is_code(start).is_some() && is_code(start) == is_code(start + shift))
         };
         let may_be_shifted = is_unmet && row.loose_delimiter.is_some();
         let mut shifts = (1..texts.len()).filter(|shift| may_be_shifted && !is_second_pair(*shift));

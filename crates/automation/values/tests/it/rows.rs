@@ -157,6 +157,7 @@ fn a_row_that_is_no_wider_than_others_fails_if_its_fields_show_a_shift() {
         ("a=sum(3[1=D])", "H,20270104\nD,Bob,5,000,010.00\nT,1\n"),
         ("a=sum(2)", "Bob,1,23,456.50\n"),
         ("a=sum(2)", "Bob,+5,250.00\n"),
+        ("a=sum(2[3=22])", "Ann,10.00,22\nBob,5,000.00,22\n"),
         ("a=sum(b)", "a,b,c\nAnn,10.00,rent\nBob,5,250.00\n"),
         ("a=sum(b)", "a,b,c\nAnn,10.00,4711\nBob,5,000.00\n"),
         ("a=sum(c[b=D])", "a,b,c,d\nAnn,D,10.00,rent\nSmith, John,D,5000.00\n"),
