@@ -103,10 +103,11 @@ impl Session {
         let parts = folder.match_indices('/').map(|(end, _)| &folder[..end]).chain([folder]);
         for part in parts.filter(|part| !part.is_empty() && !home.starts_with(&format!("{part}/"))) {
             let (parent, name) = part.rsplit_once('/').unwrap_or(("", part));
-            let entries = self.link().await?.protocol().entries(parent).await;
-            if self.old_user.trusts_server && matches!(entries, Err(SiteError::Refused(_))) {
-                continue;
-            }
+            let entries = match self.link().await?.protocol().entries(parent).await {
+                Err(SiteError::Refused(_)) if self.old_user.trusts_server => continue,
+                Err(refusal @ SiteError::Refused(_)) => self.own_entry(part, name).await?.ok_or(refusal),
+                listed => listed,
+            };
             let Some(entries) = found(entries)? else { return Ok(()) };
             let mut entries = self.with_owners(parent, entries).await?;
             if let Some(passed) = entries.ownerships.get_mut(name).filter(|_| part != folder) {
@@ -118,6 +119,17 @@ impl Session {
             }
         }
         Ok(())
+    }
+
+    /// The folder's entry in its parent, as the folder itself shows it. The site's user may be allowed only to enter that parent.
+    async fn own_entry(&self, folder: &str, name: &str) -> Result<Option<FolderEntries>> {
+        let entries = self.link().await?.protocol().entries(folder).await?;
+        let ownership = self.with_owners(folder, entries).await?.ownerships.remove(".");
+        Ok(ownership.map(|ownership| FolderEntries {
+            folders: vec![name.to_owned()],
+            ownerships: [(name.to_owned(), ownership)].into(),
+            ..FolderEntries::default()
+        }))
     }
 
     /// The path's folders and the path itself, from the top, if they must not be links.
