@@ -311,9 +311,6 @@ fn put_folder(state: &mut State, relocation: &Relocation<'_>, old: &OwnedPath<'_
         if old.owner != new.owner || !matches!(routing, Routing::None) {
             state.contents.refer_to(file.blob);
             arrive_renamed(state, Arrival::new(way, account, &to, file.clone(), now_ms), &old.owner, routing);
-        } else if state.gate.is_unsent(file.transfer) && state.formats().has(crate::Feature::BalancedDays) {
-            // The end of its run looks for the file under its known names.
-            transfers::note_name(state, file.transfer, account, &to, NameBound::OF_PARTNERS);
         }
     }
 }

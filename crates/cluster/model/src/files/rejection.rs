@@ -56,7 +56,7 @@ pub enum FileRejection {
     #[error("/{path} is not accepted: this folder takes only files named {names}")]
     NameNotAccepted { path: FilePath, names: String },
     #[error(
-        "/{path} is guarded and may have been shared or given up, so under another name it could be collected twice: leave it as it is, or upload it there"
+        "/{path} may be or hold a guarded file that was shared or given up, and could be collected twice: leave it as it is, upload it there, or move a large folder in parts"
     )]
     SharedAgain { path: FilePath },
 }

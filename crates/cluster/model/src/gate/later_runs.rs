@@ -1,10 +1,13 @@
 //! Guarded files that only a later run delivers: a schedule that shares them, or a run of their shared folder's owner. Such a file
 //! depends on its name until then.
 
+use std::collections::BTreeSet;
+
 use super::passage::Recipient;
 use super::shares::awaited_sharing;
 use super::standing::is_shared;
 use crate::Feature;
+use crate::files::Walk;
 use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath};
 use crate::queue::{EventRecord, FileSubject};
@@ -12,6 +15,9 @@ use crate::routes::{ShareOutlook, all_routes_of, passing_steps, rests, wait_for_
 use crate::runs::{self, WorkFile};
 use crate::state::State;
 use crate::transfers::{self, MarkChange, Undelivered};
+
+/// Bounds the search for a file that has none of its known names.
+const SEARCHED_FILES_MAX: usize = 100_000;
 
 /// Whether a destination other than a shared folder may have the file.
 pub(crate) fn has_gone_beyond_shares(state: &State, file: TransferId) -> bool {
@@ -81,8 +87,19 @@ pub(crate) fn note_stranded_upload(state: &mut State, event: &EventRecord) {
             && !present_names(state, account, &one.file).into_iter().any(is_on_its_way)
             && runs::contents_selected_by_others(state, account).all(|blob| blob != one.file.blob)
     };
-    let is_unmarked = state.transfer(file).is_some_and(|row| row.mark().is_none());
-    if is_unmarked && state.runs.work_files(event).iter().any(is_stranded) {
+    let mut stranded: BTreeSet<_> =
+        state.runs.work_files(event).into_iter().filter(is_stranded).map(|one| one.file.blob).collect();
+    if stranded.is_empty() || state.transfer(file).is_none_or(|row| row.mark().is_some()) {
+        return;
+    }
+    // A row keeps only a few names, and none from the move of a folder.
+    let top = state.folder(account, "").filter(|_| state.formats().has(Feature::BalancedDays));
+    for (path, found) in top.into_iter().flat_map(|folder| Walk::of(folder).files()).take(SEARCHED_FILES_MAX) {
+        if stranded.contains(&found.blob) && FilePath::parse(&path).is_ok_and(|path| is_on_its_way(&path)) {
+            stranded.remove(&found.blob);
+        }
+    }
+    if !stranded.is_empty() {
         transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));
     }
 }
