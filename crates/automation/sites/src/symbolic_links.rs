@@ -103,7 +103,8 @@ impl Session {
         let parts = folder.match_indices('/').map(|(end, _)| &folder[..end]).chain([folder]);
         for part in parts.filter(|part| !part.is_empty() && !home.starts_with(&format!("{part}/"))) {
             let (parent, name) = part.rsplit_once('/').unwrap_or(("", part));
-            let entries = match self.link().await?.protocol().entries(parent).await {
+            let listed = self.link().await?.protocol().entries(parent).await;
+            let entries = match listed {
                 Err(SiteError::Refused(_)) if self.old_user.trusts_server => continue,
                 Err(refusal @ SiteError::Refused(_)) => self.own_entry(part, name).await?.ok_or(refusal),
                 listed => listed,
