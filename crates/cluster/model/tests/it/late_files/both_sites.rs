@@ -1,5 +1,6 @@
 //! Files and steps that both sites have handled.
 
+use super::guarded::send_to_bank;
 use super::*;
 
 #[test]
@@ -277,7 +278,7 @@ fn decides(state: &mut State, event: EventId, action: EventAction) {
 #[test]
 fn only_an_attempt_of_the_new_site_can_double_the_old_sites_delivery() {
     for is_repeated in [false, true] {
-        let mut state = cluster(vec![action(ActionKind::Send)]);
+        let mut state = cluster(vec![send_to_bank()]);
         let event = arrives(&mut state, "pay", 1);
         ends_in_doubt(&mut state, event);
         let mut sites = Sites::parting_at(state, &[]);
@@ -299,7 +300,7 @@ fn only_an_attempt_of_the_new_site_can_double_the_old_sites_delivery() {
 
 #[test]
 fn a_delivery_of_a_file_that_the_old_site_has_rejected_is_named() {
-    let mut state = cluster(vec![action(ActionKind::Hold), action(ActionKind::Send)]);
+    let mut state = cluster(vec![action(ActionKind::Hold), send_to_bank()]);
     let event = arrives(&mut state, "pay", 1);
     crate::holds::holds(&mut state, event, "large");
     let mut sites = Sites::parting_at(state, &[]);
@@ -309,6 +310,7 @@ fn a_delivery_of_a_file_that_the_old_site_has_rejected_is_named() {
     apply(&mut sites.new, [crate::holds::release(event, 1)]);
     claimed_past_gate(&mut sites.new, 4);
     sends(&mut sites.new, event, &[(0, InDoubt)]);
-    ended(&mut sites.new, event, WorkEnd::OutcomeUnknown { step: 1, reason: "no reply".to_owned() });
+    sends(&mut sites.new, event, &[(0, Delivered)]);
+    ended(&mut sites.new, event, WorkEnd::Done);
     assert_eq!(sites.restore().remarks, [("pay".to_owned(), LateRemark::RefusedAtOldSite)]);
 }

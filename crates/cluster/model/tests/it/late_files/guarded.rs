@@ -90,7 +90,7 @@ fn only_a_complete_restore_lets_an_untouched_file_pass_the_gate() {
     }
 }
 
-fn send_to_bank() -> Step {
+pub(super) fn send_to_bank() -> Step {
     Step::Action { kind: ActionKind::Send, settings: r#"{"type":"send","site":"bank"}"#.to_owned() }
 }
 
