@@ -129,7 +129,10 @@ impl Sites<'_> {
 
     /// Whether the old site has rejected or withdrawn a file that may have left the new site.
     pub(super) fn has_overruled_refusal(&self, transfer: TransferId) -> bool {
-        let is_refused_late = self.old.state.gate.is_refused(transfer) && !self.new.gate.is_refused(transfer);
+        // The new site's standing is no guide, because the restore may have brought the refusal already.
+        let last_fact_ms = self.old.state.transfers.get(&transfer).and_then(Transfer::last_fact_ms);
+        let is_refused_late =
+            self.old.state.gate.is_refused(transfer) && last_fact_ms > Some(self.old.promotion.left_ms);
         is_refused_late && self.accepts_all_changes() && self.may_have_delivered_at_new(transfer)
     }
 
