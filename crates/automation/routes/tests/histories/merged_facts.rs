@@ -191,3 +191,9 @@ fn a_file_that_only_the_old_site_has_rejected_reads_as_rejected() {
     world.finish();
     assert_eq!(world.ledger.violations, []);
 }
+
+#[test]
+fn a_confirmed_repetition_at_the_new_site_leaves_nothing_open() {
+    let lost_answer = [Work, decide(Verb::DoItAgain), AllSites(Condition::Silent), Work];
+    check(Flow::OneSite, &[twin(1)], &[Work], &[&lost_answer[..], &[decide(Verb::ItHappened), Work]].concat());
+}

@@ -253,7 +253,7 @@ impl<'a> FileLedger<'a> {
         // The first copy in a shared folder may have no fact.
         let follows_copy =
             handover.twin.is_some() || (handover.destination == Addressee::Mailbox && !handover.may_be_known);
-        let count = count_max.min(earlier.max(u32::from(follows_copy)) + 1);
+        let count = count_max.min(earlier + 1).max(u32::from(follows_copy) + 1);
         let is_certain = matches!(fact.kind, FactKind::Arrived(_));
         let work = Some((handover.run, handover.id.step));
         let is_vouched = is_certain && fact.by.is_some();
@@ -296,6 +296,7 @@ impl<'a> FileLedger<'a> {
         let sent_ms = confirmed.map_or(fact.at_ms, |copy| copy.at_ms);
         // A confirmed copy repeats no attempt that came after it.
         let count_max = confirmed.map_or(u32::MAX, |copy| copy.count);
+        let doubted = confirmed.map(|copy| copy.obligation);
         // Late files can add the old site's answer to the same question.
         let confirmer = fact.by.as_deref().filter(|_| confirmed.is_some() || handover.may_be_known);
         self.settle(fact, handover.id);
@@ -305,7 +306,8 @@ impl<'a> FileLedger<'a> {
         if is_double && handover.may_be_known && order.is_none() {
             return;
         }
-        let index = self.obligation_for(handover, is_double, fact.at_ms);
+        let ordered = doubted.filter(|index| is_double && self.obligations[*index].is_open());
+        let index = ordered.unwrap_or_else(|| self.obligation_for(handover, is_double, fact.at_ms));
         let was_never_opened = self.obligations[index].opened_ms.is_none();
         let release = if was_never_opened { self.spend_release(handover) } else { None };
         let order = order.filter(|_| is_double).or(release).or(confirmer);
@@ -368,8 +370,9 @@ impl<'a> FileLedger<'a> {
 
     fn doubt(&mut self, fact: &'a Fact, handover: &'a Handover) {
         // Late files can show an arrival before the attempt that a person has ordered in its place.
-        let is_ordered = self.orders.iter().any(|(id, _)| *id == handover.id);
-        let is_double = handover.is_fallback || (is_ordered && self.same_copy(handover).is_some());
+        let order = self.orders.iter().rfind(|(id, _)| *id == handover.id).map(|(_, by)| *by);
+        let order = order.filter(|_| !handover.is_fallback && self.same_copy(handover).is_some());
+        let is_double = handover.is_fallback || order.is_some();
         if self.same_copy(handover).is_none_or(|copy| copy.is_certain && is_double) {
             if handover.destination == Addressee::Mailbox && self.awaits_mailbox() {
                 self.claim(&handover.destination, Some((handover.run, handover.id.step)), fact.at_ms);
@@ -379,6 +382,11 @@ impl<'a> FileLedger<'a> {
             let one = &mut self.obligations[index];
             one.is_doubted = true;
             one.opened_ms = one.opened_ms.or(Some(fact.at_ms));
+            if order.is_some() {
+                one.occasion = Occasion::Arrival;
+                one.is_requested_again = true;
+                one.decider = order;
+            }
         }
     }
 
