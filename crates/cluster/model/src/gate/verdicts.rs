@@ -304,7 +304,10 @@ pub(crate) fn withdraw_folder(
         let is_in_share = state.share_around(account, path).is_some();
         let mut files = Vec::new();
         for (below, file) in Walk::of(folder).files() {
-            let is_watched = is_in_share || state.gate.standings.contains(&file.transfer);
+            let awaits_checks = || {
+                state.formats().has(Feature::BalancedDays) && state.queue.events_of_contents(file.blob).next().is_some()
+            };
+            let is_watched = is_in_share || state.gate.standings.contains(&file.transfer) || awaits_checks();
             let name = is_watched.then(|| FilePath::parse(&format!("{path}/{below}")).ok()).flatten();
             if name.as_ref().is_some_and(|name| settle_by_download(state, account, name, file)) {
                 continue;

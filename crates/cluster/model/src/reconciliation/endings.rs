@@ -20,7 +20,7 @@ use crate::tracking::TransferChange;
 use crate::transfers::{self, MarkChange, Transfer, TransferState, Undelivered};
 use crate::{holds, routes};
 
-const DELETED: &str = "the file was deleted or overwritten before a route took it";
+pub(super) const DELETED: &str = "the file was deleted or overwritten before a route took it";
 
 fn end(state: &mut State, files: Vec<TransferId>, affected: Affected, kind: ClosureKind, reason: &str) {
     if is_recording(state) {

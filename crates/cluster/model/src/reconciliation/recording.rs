@@ -355,6 +355,12 @@ impl Transfer {
         self.add_fact(&Fact { at_ms: self.last_fact_ms().unwrap_or(self.stored_ms), by: None, kind });
     }
 
+    /// Ends the wait of a late row for its schedule, because the new site has lost the file.
+    pub(crate) fn end_wait_as_deleted(&mut self, at_ms: u64) {
+        let kind = FactKind::ended(Affected::Waiting, ClosureKind::Deleted, super::endings::DELETED, Vec::new());
+        self.add_fact(&Fact { at_ms, by: None, kind });
+    }
+
     /// Ends the open deliveries of a late file whose work is not restored, because its sender has sent it again.
     pub(crate) fn leave_work_to(&mut self, again: TransferId, at_ms: u64) {
         let reason = format!("the file was sent again as transfer {again}");

@@ -68,6 +68,13 @@ impl Sites<'_> {
         is_late && is_gone && self.has_had_name(row, owner, path)
     }
 
+    /// Whether the new site has the upload under a name that it never had at the old site.
+    pub(super) fn is_renamed_at_new(&self, old_row: &Transfer) -> bool {
+        self.new.transfers.get(&old_row.id).into_iter().flat_map(places).any(|(account, path)| {
+            !self.has_had_name(old_row, account, path) && runs::is_in_folder(self.new, account, path, old_row.blob)
+        })
+    }
+
     /// Whether the old site has released a file that the reserve had in the quarantine, and that is still there.
     pub(super) fn is_released_late(&self, old_row: &Transfer) -> bool {
         let old = &self.old.state;

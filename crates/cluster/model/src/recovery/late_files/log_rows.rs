@@ -72,6 +72,7 @@ impl Planner<'_> {
                 let mut row = old_row.clone();
                 if sites.accepts_all_changes() && self.is_gone_unlogged(old_row) {
                     row.set_mark(Some(Undelivered::GoneInDoubt));
+                    row.end_wait_as_deleted(sites.promoted_ms());
                 }
                 row
             }

@@ -114,6 +114,7 @@ impl<'a> Sites<'a> {
         matches!(old_row.mark(), Some(Gone | GoneInDoubt | Replaced | ReplacedInDoubt | ContinuedBy(_)))
             && self.accepts_all_changes()
             && !self.new.gate.has_records(old_row.id)
+            && !self.is_renamed_at_new(old_row)
             && runs.all(|run| {
                 run.file().is_some() || matches!(self.merge_of(run.id), Some(RunMerge::End(_) | RunMerge::Take(_)))
             })
