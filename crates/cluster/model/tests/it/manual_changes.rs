@@ -172,6 +172,25 @@ fn a_flow_that_was_set_back_stays_so() {
 }
 
 #[test]
+fn only_the_opening_of_a_folder_that_was_declared_by_hand_is_an_emergency() {
+    let declaring = |folders: &[(&str, &str)]| {
+        let rows = folders.iter().map(|(path, way)| json!({"path": path, "direction": way, "title": "", "names": []}));
+        setting(json!({"folders": rows.collect::<Vec<_>>()}))
+    };
+    for (added, plan, is_emergency) in [
+        (("x", "collect"), [("in", "send"), ("x", "both")], true),
+        (("x", "collect"), [("in", "both"), ("x", "collect")], false),
+        (("x", "both"), [("in", "both"), ("y", "both")], false),
+    ] {
+        let mut state = upgraded();
+        by_file(&mut state, &[declaring(&[("in", "send")])]);
+        by_hand(&mut state, &declaring(&[("in", "send"), added]));
+        let found = overwritten(&state, &declaring(&plan));
+        assert_eq!(found.iter().any(|one| one.is_emergency), is_emergency, "{plan:?}: {found:?}");
+    }
+}
+
+#[test]
 fn undoing_an_emergency_of_a_partner_is_recognised() {
     let rights = |rights: &[&str]| setting(json!({"rights": [{"folder": "in", "rights": rights}]}));
     let networks = |networks: &[&str]| setting(json!({"networks": networks}));

@@ -188,8 +188,7 @@ impl Fields {
                 }
                 "folders" => {
                     for folder in serde_json::from_value::<Vec<crate::DeclaredFolder>>(value).unwrap_or_default() {
-                        let entry = |right: &crate::Right| short_digest(format!("{}={}", folder.path, right.name()));
-                        self.entries(name, folder.direction.rights().iter().map(entry));
+                        self.entries(name, super::declared_folders::entries_of(&folder));
                     }
                 }
                 _ => self.declared(name, setting.access().rule, &value),

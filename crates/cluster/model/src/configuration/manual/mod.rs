@@ -11,11 +11,13 @@
 //! | `record` | remembering a change by hand, and forgetting it when a file takes it over |
 //! | `review` | the changes by hand that a plan would overwrite |
 //! | `groups` | the lock-outs that an account inherits |
+//! | `declared_folders` | the folders that a declaration has closed |
 //! | `holds` | the pauses and routes that hold the files of a route back |
 //! | `rules` | which changes lock somebody out, pause something or withdraw a key |
 //! | `withdrawals` | whether a change only takes access to accounts away |
 //! | `logged` | removals from before the upgrade, which only the audit log knows |
 
+mod declared_folders;
 mod fields;
 mod groups;
 mod holds;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use super::declared_folders::FOLDERS;
 use super::fields::{ENTRIES, EXISTS, Fields, GROUP_ORDER, SSH_KEYS, fields_of_item, key_of};
 use super::groups::{fields_in_force, former_in_force, inherited_changes, member_changes, widens_access};
 use super::holds::paused_lane_left;
@@ -14,7 +15,6 @@ use super::{ManualChange, is_partner};
 use crate::Feature;
 use crate::configuration::Configuration;
 use crate::configuration::access::{Rule, SetRule};
-use crate::partners::{AccountSettings, Right};
 use crate::state::State;
 use crate::table::row_digest;
 
@@ -119,6 +119,8 @@ impl<'a> ManualReview<'a> {
         found.extend(self.group_lock_out_left(item, &old, &new));
         found.extend(self.member_lock_out_left(item, &old, &new));
         found.extend(self.hold_removed(item, &old, &new));
+        let is_narrowed = lost.iter().any(|one| one.change.field == FOLDERS && !one.returning.is_empty());
+        found.extend(self.declared_folder_opened(item).filter(|_| !is_narrowed));
         // Newest first, so that each field is named with its latest author.
         let mut judged: Vec<_> = lost.iter().rev().map(|one| (one, self.emergency(item, one, &old, &new))).collect();
         judged.sort_by_key(|(one, emergency)| (emergency.is_none(), one.change.is_creation()));
@@ -166,9 +168,6 @@ impl<'a> ManualReview<'a> {
             let rule = Rule::of(item, field)?;
             return self.undoes_value(item, change, rule, old, new).then(|| rule.in_words(field));
         }
-        if field == "folders" && returning.is_empty() && self.opens_declared_folder(item) {
-            return Some("a folder was declared with fewer rights".to_owned());
-        }
         let is_undone = match SetRule::of(item, field) {
             SetRule::Withdrawn => !returning.is_empty(),
             SetRule::Pinned => !returning.is_empty() || !new.sets.contains_key(field),
@@ -181,21 +180,6 @@ impl<'a> ManualReview<'a> {
             }
         };
         is_undone.then(|| SetRule::in_words(item, field, returning))
-    }
-
-    /// Without its declaration, a folder has the rights of its parent.
-    fn opens_declared_folder(&self, item: &ConfigurationItem) -> bool {
-        let settings_in = |state: &'a State| match item {
-            ConfigurationItem::Account(name) => Some(state.settings_of(name)),
-            ConfigurationItem::Group(name) => Some(AccountSettings::own(&state.partners.groups().get(name)?.settings)),
-            _ => None,
-        };
-        let Some((before, after)) = settings_in(self.before).zip(settings_in(self.after)) else { return false };
-        before
-            .own_folders()
-            .iter()
-            .map(|folder| folder.path.as_str())
-            .any(|path| Right::ALL.into_iter().any(|right| after.allows(right, path) && !before.allows(right, path)))
     }
 
     fn undoes_value(
