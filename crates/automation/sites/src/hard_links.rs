@@ -39,6 +39,7 @@ pub struct FileOwnership {
     group: String,
     mode: u32,
     has_acl: bool,
+    is_only_entered: bool,
     pub(crate) is_hard_link: bool,
 }
 
@@ -100,7 +101,14 @@ impl OldUser {
 
 impl FileOwnership {
     pub fn new(user_id: u32, group_id: u32, mode: u32) -> Self {
-        Self { owner: user_id.to_string(), group: group_id.to_string(), mode, has_acl: false, is_hard_link: false }
+        Self {
+            owner: user_id.to_string(),
+            group: group_id.to_string(),
+            mode,
+            has_acl: false,
+            is_only_entered: false,
+            is_hard_link: false,
+        }
     }
 
     pub fn with_acl_of(self, path: &Path) -> Self {
@@ -129,12 +137,12 @@ impl FileOwnership {
         }
         let owner = columns.next()?.chars().take(NAME_CHARACTERS_MAX).collect();
         let group = columns.next()?.chars().take(NAME_CHARACTERS_MAX).collect();
-        Some(Box::new(Self { owner, group, mode, has_acl, is_hard_link }))
+        Some(Box::new(Self { owner, group, mode, has_acl, is_only_entered: false, is_hard_link }))
     }
 
     /// A folder on the way to another one need not be listed.
-    pub(crate) fn count_entering_as_reading(&mut self) {
-        self.mode |= (self.mode & NON_OWNERS_ENTER) << 2;
+    pub(crate) fn mark_as_only_entered(&mut self) {
+        self.is_only_entered = true;
     }
 
     pub(crate) fn belongs_to_root(&self) -> bool {
@@ -159,19 +167,20 @@ impl FileOwnership {
         if self.has_acl {
             return false;
         }
+        let mode = if self.is_only_entered { self.mode | ((self.mode & NON_OWNERS_ENTER) << 2) } else { self.mode };
         if user.groups.contains(&self.group) {
-            return lets_read(self.mode, UserClass::Group);
+            return lets_read(mode, UserClass::Group);
         }
         // The partner is the owner of a closed folder, or in its group.
         let has_same_users =
             closed.is_some_and(|folder| folder.group == self.group && (has_same_owner || is_root(&folder.owner)));
-        if lets_read(self.mode, UserClass::Group) {
-            return has_same_users || lets_read(self.mode, UserClass::Others);
+        if lets_read(mode, UserClass::Group) {
+            return has_same_users || lets_read(mode, UserClass::Others);
         }
         // A mode such as 604 shuts out the members of the group.
         let is_number = |word: &String| word.parse::<u32>().is_ok();
         let is_comparable = user.groups.iter().any(|group| is_number(group) == is_number(&self.group));
-        lets_read(self.mode, UserClass::Others) && !user.has_unknown_groups && is_comparable
+        lets_read(mode, UserClass::Others) && !user.has_unknown_groups && is_comparable
     }
 
     /// Whether no user who could have made this entry is the partner.

@@ -112,7 +112,7 @@ impl Session {
             let Some(entries) = found(entries)? else { return Ok(()) };
             let mut entries = self.with_owners(parent, entries).await?;
             if let Some(passed) = entries.ownerships.get_mut(name).filter(|_| part != folder) {
-                passed.count_entering_as_reading();
+                passed.mark_as_only_entered();
             }
             let entries = self.permitted(parent, entries);
             if let Some((.., problem)) = entries.unusable.iter().find(|(other, ..)| other == name) {
@@ -124,7 +124,15 @@ impl Session {
 
     /// The folder's entry in its parent, as the folder itself shows it. The site's user may be allowed only to enter that parent.
     async fn own_entry(&self, folder: &str, name: &str) -> Result<Option<FolderEntries>> {
-        let entries = self.link().await?.protocol().entries(folder).await?;
+        let entries = match self.link().await?.protocol().entries(folder).await {
+            Err(SiteError::Refused(answer)) => {
+                return Err(SiteError::Refused(format!(
+                    "the site's user can list neither {folder:?} nor its parent, so the partner's rights there are unknown; \
+                     let it list one of them, or set old_home to this folder or one below it ({answer})"
+                )));
+            }
+            listed => listed?,
+        };
         let ownership = self.with_owners(folder, entries).await?.ownerships.remove(".");
         Ok(ownership.map(|ownership| FolderEntries {
             folders: vec![name.to_owned()],
