@@ -204,6 +204,7 @@ impl<'a> CsvRows<'a> {
         row.bytes.clear();
         row.ends.clear();
         row.loose_delimiter = None;
+        row.quoted.clear();
         let mut place = InField::Start;
         loop {
             let mut used = 0;
@@ -219,7 +220,10 @@ impl<'a> CsvRows<'a> {
                         row.ends.push(row.bytes.len());
                         InField::Start
                     }
-                    (InField::Start, b'"') => InField::Quoted,
+                    (InField::Start, b'"') => {
+                        row.quoted.push(row.ends.len());
+                        InField::Quoted
+                    }
                     (InField::AfterQuote | InField::Closed, _) if is_blank(&[byte]) => InField::Closed,
                     (InField::AfterQuote | InField::Closed, _) => return failed(ReadProblem::TextAfterQuote),
                     _ => {

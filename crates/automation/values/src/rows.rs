@@ -43,6 +43,8 @@ pub(crate) struct Row {
     pub(crate) ends: Vec<usize>,
     /// In CSV, the delimiter that may lie within a field. `None` if all fields have quotes.
     pub(crate) loose_delimiter: Option<u8>,
+    /// In CSV, the columns that have quotes, in order.
+    pub(crate) quoted: Vec<usize>,
 }
 
 /// The text of a field. A line may end before the field does.
@@ -67,7 +69,13 @@ pub(crate) enum RowChecks<'a> {
 
 impl Row {
     pub(crate) fn empty() -> Self {
-        Self { position: ReadPosition::Line(1), bytes: Vec::new(), ends: Vec::new(), loose_delimiter: None }
+        Self {
+            position: ReadPosition::Line(1),
+            bytes: Vec::new(),
+            ends: Vec::new(),
+            loose_delimiter: None,
+            quoted: Vec::new(),
+        }
     }
 }
 
