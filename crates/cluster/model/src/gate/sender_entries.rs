@@ -54,8 +54,13 @@ impl<'a> SenderEntry<'a> {
         state.gate.is_guarded(self.file.transfer) || self.own_runs(state).any(|run| run.route.has_guard())
     }
 
+    /// Whether the same contents may enter only once.
+    pub(crate) fn is_counted(&self, state: &State) -> bool {
+        self.is_by_sender(state) && self.is_payment(state)
+    }
+
     pub(crate) fn record(&self, state: &mut State) {
-        if self.is_by_sender(state) && self.is_payment(state) {
+        if self.is_counted(state) {
             state.gate.change_standing(self.file.transfer, |row| {
                 row.shared_by_sender.insert((self.digest(), self.file.blob));
                 row.add_contents([self.file.blob]);

@@ -136,6 +136,15 @@ fn a_sender_shares_a_payment_once_although_its_row_keeps_no_more_names() {
 }
 
 #[test]
+fn a_folder_does_not_bring_a_payment_and_its_copy_into_a_share() {
+    let mut state = guarded_share();
+    judged_upload(&mut state, "batch/x", 1);
+    assert_eq!(refusals(&state, "batch", "out/one"), [false, false]);
+    apply(&mut state, [copy("batch/x", "batch/spare")]);
+    assert_eq!(refusals(&state, "batch", "out/one"), [true, true]);
+}
+
+#[test]
 fn a_sender_does_not_share_a_payment_that_was_reported_as_lost() {
     let mut state = sharing(guarded_with(action(ActionKind::Hold)));
     let id = arrives(&mut state, "out/x", 1);
