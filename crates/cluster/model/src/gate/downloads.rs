@@ -7,7 +7,9 @@ use crate::files::{FileRecord, Walk, shares_folder};
 use crate::formats::Feature;
 use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath};
+use crate::queue::EventRecord;
 use crate::reconciliation::{self, is_left_to, uploader_of};
+use crate::runs::WorkFile;
 use crate::state::State;
 use crate::tracking::{Activity, ActivityKind};
 use crate::transfers::{self, MarkChange, Undelivered};
@@ -29,12 +31,17 @@ pub(super) fn is_left_to_owner(state: &State, account: &AccountName, path: &File
 }
 
 /// Whether the file is readable in the account's own folder, and still waits for a run of that account.
-fn is_ready_for_owner(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
+fn is_readable_for_owner(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
     has_entered_share(state, file.transfer)
         && is_left_to_owner(state, account, path, file.transfer)
         && state.owner_of(account, path.as_str()) == *account
         && !state.gate.has_bar(file.transfer)
         && state.queue.events_of_contents(file.blob).next().is_none()
+}
+
+/// The same, if no run has selected the file.
+fn is_ready_for_owner(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
+    is_readable_for_owner(state, account, path, file)
         && runs::contents_selected_by_others(state, account).all(|blob| blob != file.blob)
 }
 
@@ -60,6 +67,24 @@ pub(super) fn settle_by_download(state: &mut State, account: &AccountName, path:
         note_taken(state, &owner, file.transfer);
     }
     is_taken
+}
+
+/// Settles the downloaded files among those that a run has selected only to delete them.
+pub(crate) fn note_clean_up(state: &mut State, event: &EventRecord, files: &[WorkFile]) {
+    let steps = &event.route.steps;
+    let only_deletes = steps.iter().all(|step| matches!(step.kind(), "schedule" | "select" | "delete"))
+        && steps.iter().any(|step| step.kind() == "delete");
+    if !only_deletes || state.partners.groups().is_empty() {
+        return;
+    }
+    for WorkFile { account, file } in files {
+        let is_taken = state.file(account, &file.path).is_some_and(|stored| {
+            is_readable_for_owner(state, account, &file.path, stored) && is_downloaded(state, account, stored)
+        });
+        if is_taken {
+            note_taken(state, account, file.transfer);
+        }
+    }
 }
 
 /// Follows the record of an owner's download. The owner may have claimed the file by a rename, or the file may have gone since.

@@ -93,7 +93,7 @@ pub(crate) use copies::{
     note_late_refusal, only_twin_at, proves_absence,
 };
 pub use downloads::depends_on_download;
-pub(crate) use downloads::{follow_download, is_read_back, note_filing};
+pub(crate) use downloads::{follow_download, is_read_back, note_clean_up, note_filing};
 pub(crate) use expiry::{EXAMINED_PER_TICK, expire};
 pub use fallbacks::is_finished_fallback;
 pub use flights::left_out;

@@ -50,6 +50,12 @@ pub(crate) fn note_download_by_owner(state: &mut State, file: TransferId) {
     }
 }
 
+/// Whether the owner has the whole file, so that the loss of another name means nothing.
+pub(crate) fn is_collected(state: &State, file: TransferId) -> bool {
+    let is_readable = |row: &Transfer| row.facts().iter().any(|fact| fact.kind == FactKind::Readable);
+    state.gate.is_in_one_piece(file) && state.transfer(file).is_some_and(is_readable)
+}
+
 /// Call this before a lost file is marked. If its delivery to the shared folder is on record, the loss needs a delivery of its own.
 pub(crate) fn note_uncollected(state: &mut State, owner: &AccountName, file: TransferId) {
     let is_closed =

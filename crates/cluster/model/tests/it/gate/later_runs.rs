@@ -244,6 +244,16 @@ fn the_next_upload_leaves_a_downloaded_payment_delivered() {
     assert_eq!((reported(&state), is_skipped(&state)), (DELIVERED, false));
 }
 
+#[test]
+fn a_schedule_that_cleans_up_leaves_a_downloaded_payment_delivered() {
+    let mut state = checked_for_owner("out", "payments/x");
+    apply(&mut state, [download("a", "out/x"), schedule("out", vec![action(ActionKind::Delete)])]);
+    let sending = vec![action(ActionKind::Schedule), step(ActionKind::Select, r#""folder":"out""#), send()];
+    apply(&mut state, [route("a", "file.scheduled.pay", sending)]);
+    run_with(&mut state, "out/x");
+    assert_eq!((reported(&state), is_skipped(&state)), (DELIVERED, false));
+}
+
 /// A step of the member `b` has moved its checked upload into the shared folder, where it waits for the owner's schedule.
 fn shared_by_step() -> State {
     let mut state = sharing(Vec::new());
