@@ -134,13 +134,18 @@ impl Sites<'_> {
                 || row.runs_doubted_since(self.promoted_ms()).into_iter().any(has_tried))
     }
 
-    /// Whether the old site has rejected or withdrawn a file that may have left the new site.
+    /// Whether the old site has rejected, withdrawn or given up a file that may have left the new site.
     pub(super) fn has_overruled_refusal(&self, transfer: TransferId) -> bool {
+        let Some(row) = self.old.state.transfers.get(&transfer) else { return false };
+        let is_given_up = row.state.is_failure()
+            && self.old.runs.get(transfer).is_empty()
+            && !self.old.may_have_delivered(transfer)
+            && !self.has_doubt_at_old(transfer);
         // The new site's standing is no guide, because the restore may have brought the refusal already.
-        let last_fact_ms = self.old.state.transfers.get(&transfer).and_then(Transfer::last_fact_ms);
-        let is_refused_late =
-            self.old.state.gate.is_refused(transfer) && last_fact_ms > Some(self.old.promotion.left_ms);
-        is_refused_late && self.accepts_all_changes() && self.may_have_delivered_at_new(transfer)
+        (is_given_up || self.old.state.gate.is_refused(transfer))
+            && row.last_fact_ms() > Some(self.old.promotion.left_ms)
+            && self.accepts_all_changes()
+            && self.may_have_delivered_at_new(transfer)
     }
 
     /// Whether another account has downloaded or removed the same file at both sites.
@@ -167,23 +172,38 @@ impl Sites<'_> {
         times.any(|at_ms| at_ms >= self.promoted_ms()) && exceeds(old_row, new_row) && exceeds(new_row, old_row)
     }
 
+    /// The file's runs at the old site that the reserve had too, unless they have failed.
+    fn inherited_runs(&self, transfer: TransferId) -> impl Iterator<Item = &EventRecord> {
+        let events = self.old.runs.get(transfer).iter().filter_map(|id| self.old.state.queue.events().get(id));
+        events.filter(|event| !self.is_late_event(event.id) && !matches!(event.state, EventState::Dead { .. }))
+    }
+
+    fn is_restarted_at_old(&self, event: &EventRecord, transfer: TransferId) -> bool {
+        let row = self.old.state.transfers.get(&transfer).filter(|_| self.accepts_all_changes());
+        row.is_some_and(|row| row.has_restarted_after(event.id, self.old.promotion.left_ms))
+    }
+
+    /// Whether the new site has ended or advanced a run that the old site has begun again. Their steps cannot be compared by number.
+    pub(super) fn has_overtaken_restart(&self, transfer: TransferId) -> bool {
+        self.inherited_runs(transfer).filter(|event| self.is_restarted_at_old(event, transfer)).any(|event| {
+            let deliveries = self.old.deliveries_in_run(event, transfer);
+            deliveries.iter().any(|one| one.state == LateDeliveryState::NotBegun)
+                && (!self.new.queue.events().contains(&event.id) || self.is_delivered_at_new(transfer))
+        })
+    }
+
+    /// Whether an attempt of the old site has had an unknown outcome, even if its run was then given up.
+    pub(super) fn has_doubt_at_old(&self, transfer: TransferId) -> bool {
+        let row = self.old.state.transfers.get(&transfer);
+        row.is_some_and(|row| !row.runs_doubted_since(self.old.promotion.left_ms + 1).is_empty())
+    }
+
     /// Whether the new site has left out a held delivery of the file that the old site had not begun.
     pub(super) fn has_skipped_delivery(&self, transfer: TransferId) -> bool {
         let Some(row) = self.new.transfers.get(&transfer) else { return false };
-        let old_row = self.old.state.transfers.get(&transfer);
-        let events = self.old.runs.get(transfer).iter().filter_map(|id| self.old.state.queue.events().get(id));
-        let is_inherited_and_alive =
-            |event: &&EventRecord| !self.is_late_event(event.id) && !matches!(event.state, EventState::Dead { .. });
-        events.filter(is_inherited_and_alive).any(|event| {
+        self.inherited_runs(transfer).filter(|event| !self.is_restarted_at_old(event, transfer)).any(|event| {
             let deliveries = self.old.deliveries_in_run(event, transfer);
             let mut not_begun = deliveries.iter().filter(|one| one.state == LateDeliveryState::NotBegun);
-            // The sites may then number their steps differently.
-            if old_row.is_some_and(|old| old.has_restarted_after(event.id, self.old.promotion.left_ms)) {
-                return not_begun.next().is_some()
-                    && row.runs_only_confirmed_since(self.promoted_ms()).contains(&event.id)
-                    && !self.may_have_delivered_at_new(transfer)
-                    && !self.old.may_have_delivered(transfer);
-            }
             // Only a `send` is sure to leave a trace in the rows of files that a run has selected.
             not_begun
                 .any(|one| (event.file().is_some() || one.kind == "send") && self.is_skipped(event, row, one.step - 1))

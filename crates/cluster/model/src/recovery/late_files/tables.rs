@@ -73,8 +73,10 @@ pub enum LateRemark {
     QuarantinedAtOldSite,
     /// The receiver has downloaded the file from both sites.
     DownloadedAtBothSites,
-    /// The old site has rejected or withdrawn a file that the new site has delivered, or has had in doubt.
+    /// The old site has rejected, withdrawn or given up a file that the new site has delivered, or has had in doubt.
     RefusedAtOldSite,
+    /// The old site has begun a run again, which the new site has continued.
+    RestartedAtOldSite,
 }
 
 /// A change that has been made. The row outlives the transfer and its files, so that a second restore does not bring them back.

@@ -136,6 +136,7 @@ impl Planner<'_> {
         remarks.extend(successor.filter(|successor| *successor != id).map(LateRemark::SentAgain));
         remarks.extend(merges.iter().find_map(|merge| sites.remark_on_end(merge)));
         remarks.extend(sites.has_skipped_delivery(id).then_some(LateRemark::DeliverySkipped));
+        remarks.extend(sites.has_overtaken_restart(id).then_some(LateRemark::RestartedAtOldSite));
         remarks.extend(sites.has_overruled_refusal(id).then_some(LateRemark::RefusedAtOldSite));
         let unlogged = if sites.accepts_all_changes() { LateRemark::DeliveryUnlogged } else { LateRemark::CopyNotHeld };
         remarks.extend(self.unlogged.contains_key(&id).then_some(unlogged));
@@ -181,7 +182,7 @@ impl Planner<'_> {
         let exposed: BTreeSet<_> = placed.filter(|_| !sites.old.is_complete).filter(has_schedule).cloned().collect();
         remarks.extend((!exposed.is_empty()).then_some(LateRemark::MayHaveBeenSelected));
         effects.extend(exposed.into_iter().map(LateEffect::SuspendSchedules));
-        if !sites.old.may_have_delivered(id) {
+        if !sites.old.may_have_delivered(id) && !sites.has_doubt_at_old(id) {
             return;
         }
         let twin = successor.unwrap_or(id);

@@ -125,7 +125,10 @@ fn in_words(remark: LateRemark) -> (Option<RestoreResult>, String) {
             check("the new cluster has delivered it too, so the receiver may have it twice")
         }
         LateRemark::RefusedAtOldSite => check(
-            "the old cluster has rejected or withdrawn it, but the new one may have delivered it: ask the receiver",
+            "the old cluster has rejected or discarded it, but the new one may have delivered it: ask the receiver",
+        ),
+        LateRemark::RestartedAtOldSite => check(
+            "the old cluster has restarted a run that the new one has continued: ask each receiver whether it has the file",
         ),
         LateRemark::DownloadedAtBothSites => {
             check("it was downloaded from both clusters, so ask the partner whether it was processed twice")
