@@ -52,7 +52,11 @@ pub(crate) fn note_download_by_owner(state: &mut State, file: TransferId) {
 
 /// Whether the owner has the whole file, so that the loss of another name means nothing.
 pub(crate) fn is_collected(state: &State, file: TransferId) -> bool {
-    let is_readable = |row: &Transfer| row.facts().iter().any(|fact| fact.kind == FactKind::Readable);
+    // A file that a step has shared has this fact from the start.
+    let is_readable = |row: &Transfer| {
+        state.share_around(&row.account, &row.path).is_some()
+            && row.facts().iter().any(|fact| fact.kind == FactKind::Readable)
+    };
     state.gate.is_in_one_piece(file) && state.transfer(file).is_some_and(is_readable)
 }
 
