@@ -191,6 +191,19 @@ fn only_the_opening_of_a_folder_that_was_declared_by_hand_is_an_emergency() {
 }
 
 #[test]
+fn a_member_does_not_reopen_a_folder_that_its_group_has_closed() {
+    let declared = |way: &str| json!({"folders": [{"path": "x", "direction": way, "title": "", "names": []}]});
+    for (top, is_emergency) in [(json!(["list", "read", "write"]), true), (json!(["list"]), false)] {
+        let mut state = upgraded();
+        let rights = setting(json!({"rights": [{"folder": "", "rights": top}]}));
+        by_file(&mut state, &[group(json!({"folders": []})), setting(json!({"groups": ["g"]})), rights]);
+        by_hand(&mut state, &group(declared("collect")));
+        let found = overwritten(&state, &setting(declared("both")));
+        assert_eq!(found.iter().any(|one| one.is_emergency), is_emergency, "{top}: {found:?}");
+    }
+}
+
+#[test]
 fn undoing_an_emergency_of_a_partner_is_recognised() {
     let rights = |rights: &[&str]| setting(json!({"rights": [{"folder": "in", "rights": rights}]}));
     let networks = |networks: &[&str]| setting(json!({"networks": networks}));
