@@ -25,10 +25,6 @@ pub(crate) struct WidthSearch {
     suspect: Option<Suspect>,
     /// The first entry whose amount and next fields read like the groups of `5,250.00`.
     split: Option<ReadPosition>,
-    /// The same for `5,250`, which may as well be an amount and a code.
-    split_without_cents: Option<ReadPosition>,
-    /// An entry has no number behind its amount.
-    has_lone_figure: bool,
     /// Another entry shows that a column of numbers follows the amounts.
     has_second_figure: bool,
     /// The first row that no column of numbers explains.
@@ -39,19 +35,22 @@ fn has_digits(text: &str, counts: RangeInclusive<usize>) -> bool {
     counts.contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// The fields behind the column, if it may hold only the first group of an amount.
-fn behind_first_group<'a>(row: &Row, texts: &'a [Cow<'a, str>], column: usize) -> Option<&'a [Cow<'a, str>]> {
-    let (first, rest) = texts.get(column..)?.split_first()?;
-    let is_bare = row.loose_delimiter == Some(b',') && !row.quoted.iter().any(|at| (column..=column + 1).contains(at));
-    (is_bare && has_digits(first.trim_start_matches(['-', '+']), 1..=3)).then_some(rest)
+/// Whether a comma within an amount could have ended the column.
+fn may_be_cut(row: &Row, column: usize) -> bool {
+    row.loose_delimiter == Some(b',') && !row.quoted.iter().any(|at| (column..=column + 1).contains(at))
 }
 
-/// The leading fields, if they read like the further groups of an amount with cents.
+/// The fields that continue the first one, if they read like the groups of one amount.
 fn later_groups<'a>(fields: &'a [Cow<'a, str>]) -> Option<&'a [Cow<'a, str>]> {
+    let (first, rest) = fields.split_first()?;
+    let is_last = |text: &Cow<'_, str>| {
+        let (units, decimals) = text.split_once('.').unwrap_or((text, "0"));
+        has_digits(units, 3..=3) && has_digits(decimals, 1..=usize::MAX)
+    };
     // Indian amounts have groups of two.
-    let last = fields.iter().position(|text| !has_digits(text, 2..=3))?;
-    let (units, cents) = fields[last].split_once('.')?;
-    (has_digits(units, 3..=3) && has_digits(cents, 2..=2)).then_some(&fields[..=last])
+    let plain = rest.iter().take_while(|text| has_digits(text, 2..=3)).count();
+    let last = rest.iter().take(plain + 1).rposition(is_last)?;
+    has_digits(first.trim_start_matches(['-', '+']), 1..=3).then_some(&rest[..=last])
 }
 
 /// Whether only one of the row's first columns begins with a space, as in `Smith, John`.
@@ -73,19 +72,14 @@ impl WidthSearch {
         let texts = texts_of(row);
         self.columns_min = Some(self.columns_min.map_or(texts.len(), |least| least.min(texts.len())));
 
-        let behind = behind_first_group(row, &texts, column);
-        match behind.and_then(later_groups) {
+        match texts.get(column..).filter(|_| may_be_cut(row, column)).and_then(later_groups) {
             Some(groups) => {
                 let first = *self.split.get_or_insert(row.position);
                 if groups.iter().any(|group| group.len() > 2 && group.starts_with('0')) {
                     self.evident.get_or_insert((first, ReadProblem::SplitAmount));
                 }
             }
-            None if behind.and_then(<[_]>::first).is_some_and(|next| has_digits(next, 3..=3)) => {
-                self.split_without_cents.get_or_insert(row.position);
-            }
-            None if texts.get(column + 1).is_some_and(|text| is_figure(text)) => self.has_second_figure = true,
-            None => self.has_lone_figure = true,
+            None => self.has_second_figure |= texts.get(column + 1).is_some_and(|text| is_figure(text)),
         }
         let mut shifts = 1..texts.len().saturating_sub(column);
         keep_wider(&mut self.suspect, row, shifts.find(|shift| is_figure(&texts[column + shift])));
@@ -119,9 +113,12 @@ impl WidthSearch {
         let mut shifts = (1..texts.len()).filter(|shift| may_be_shifted && !is_second_pair(*shift));
         let shift = shifts.find(|shift| is_chosen_after(*shift) && has_amount(*shift));
         keep_wider(&mut self.suspect, row, shift);
-        let surplus = behind_first_group(row, &texts, column).zip(shift).and_then(|(rest, shift)| rest.get(..shift));
-        let is_group = |text: &Cow<'_, str>| has_digits(text.split('.').next().unwrap_or_default(), 2..=3);
-        if surplus.is_some_and(|groups| groups.iter().all(is_group)) {
+        let pieces = shift.filter(|_| may_be_cut(row, column)).and_then(|shift| texts.get(column..=column + shift));
+        let is_whole = |text: &Cow<'_, str>| has_digits(text.trim_start_matches(['-', '+']), 1..=usize::MAX);
+        if pieces
+            .and_then(<[_]>::split_last)
+            .is_some_and(|(last, others)| is_figure(last) && others.iter().all(is_whole))
+        {
             self.evident.get_or_insert((row.position, ReadProblem::SplitAmount));
         }
         if shift == Some(1) && source.required_texts().any(|(start, _)| has_divided_text(row, start + 1)) {
@@ -133,8 +130,7 @@ impl WidthSearch {
         let is_wider = |row: &Suspect| self.columns_min.is_none_or(|least| row.columns >= least);
         let wider = self.suspect.filter(is_wider).map(|row| (row.position, ReadProblem::WiderEntry));
         // If all entries are split alike, none is wider.
-        let split = self.split.or(self.split_without_cents.filter(|_| self.has_lone_figure));
-        let split = split.filter(|_| !self.has_second_figure).map(|position| (position, ReadProblem::SplitAmount));
+        let split = self.split.filter(|_| !self.has_second_figure).map(|position| (position, ReadProblem::SplitAmount));
         let Some((position, problem)) = wider.or(self.evident.clone()).or(split) else { return Ok(()) };
         if !remarks.is_lenient {
             return Err(ReadError::File { position, problem });

@@ -157,6 +157,11 @@ fn a_row_that_is_no_wider_than_others_fails_if_its_fields_show_a_shift() {
         ("a=sum(3[1=D])", "H,20270104\nD,Bob,5,000,010.00\nT,1\n"),
         ("a=sum(2)", "Bob,1,23,456.50\n"),
         ("a=sum(2)", "Bob,+5,250.00\n"),
+        ("a=sum(2)", "Bob,5,250\n"),
+        ("a=sum(2)", "Bob,1,23,456\n"),
+        ("a=sum(2)", "Bob,5,250.5\n"),
+        ("a=sum(b)", "a,b,c\nAnn,10,4711\nBob,5,000\n"),
+        ("a=sum(b[c=EUR])", "a,b,c,d\nAnn,10,EUR,rent\nBob,2000,75,EUR\n"),
         ("a=sum(b)", "a,b,c\nAnn,10,rent\nBob,5,000\n"),
         ("a=sum(b[c=EUR])", "a,b,c,d\nAnn,10.00,EUR,rent\nBob,5,250.00,EUR\n"),
         ("a=sum(2[3=22])", "Ann,10.00,22\nBob,5,000.00,22\n"),
@@ -174,6 +179,6 @@ fn quotes_semicolons_and_second_currencies_are_no_signs_of_a_shift() {
     check(CSV, "", "a=sum(a[2=S])", "\"a\";\" \"\n\"4\";\"S\"\n\"3\";\"H\"\n", "4");
     check(CSV, "", "a=sum(b)", "a;b;c\nrent;-500;734.56\n", "-500");
     check(CSV, "", "a=sum(b)", "a,b,c\nrent,\"-500\",\"734.56\"\n", "-500");
-    check(CSV, "", "a=sum(b)", "a,b,c\nrent,500,978\nfuel,20,840\n", "520");
+    check(CSV, "", "a=sum(b)", "a,b,c\nrent,500,978\nfuel,20.5,840\n", "520.5");
     check(CSV, "", "a=sum(b[c=EUR])|or:0", "a,b,c,d,e\nAnn,85.10,GBP,100.00,EUR\n", "0");
 }
