@@ -128,7 +128,7 @@ impl Session {
             Err(SiteError::Refused(answer)) => {
                 return Err(SiteError::Refused(format!(
                     "the site's user can list neither {folder:?} nor its parent, so the partner's rights there are unknown; \
-                     let it list one of them, or set old_home to this folder or one below it ({answer})"
+                     let it list one of them ({answer})"
                 )));
             }
             listed => listed?,
