@@ -70,10 +70,20 @@ impl DemoNodes {
     }
 
     pub(super) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T> {
+        Ok(serde_json::from_str(&self.send_to_any(Method::GET, path, |request| request).await?)?)
+    }
+
+    /// Only for a request that may be repeated. A node that was just started does not listen yet.
+    pub(super) async fn send_to_any(
+        &self,
+        method: Method,
+        path: &str,
+        complete: impl Fn(RequestBuilder) -> RequestBuilder,
+    ) -> Result<String> {
         let mut failure = anyhow!("no node is running");
         for node in self.serving() {
-            match send(self.request_to(node, Method::GET, path)).await {
-                Ok(text) => return Ok(serde_json::from_str(&text)?),
+            match send(complete(self.request_to(node, method.clone(), path))).await {
+                Ok(text) => return Ok(text),
                 Err(error) => failure = error,
             }
         }

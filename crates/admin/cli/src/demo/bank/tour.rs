@@ -20,7 +20,7 @@ use super::identity::is_same_secret;
 use super::journal::Receiver;
 use super::mail::ReceivedMail;
 use super::tour_page::TourPage;
-use super::{Bank, NodeOrder, ProcessAction, nodes, ports, receiver, traffic};
+use super::{Bank, NodeOrder, ProcessAction, ports, receiver, traffic};
 
 const STYLE: &str = include_str!("../../../assets/tour.css");
 const SCRIPT: &str = include_str!("../../../assets/tour.js");
@@ -193,11 +193,11 @@ async fn start_warehouse(bank: &Arc<Bank>) -> Result<()> {
         bank.tour.lock().is_warehouse_up = true;
     }
     // The end of a pause brings the next attempt forward. The cluster would otherwise need up to a minute to notice the site.
-    let pause = bank.nodes.request(Method::POST, "integrations/warehouse/pause")?;
+    let reason = json!({ "reason": "the demo is starting the warehouse" });
     // A pause that reports a failure may still have taken effect.
-    let _ = nodes::send(pause.json(&json!({ "reason": "the demo is starting the warehouse" }))).await;
-    let resume = bank.nodes.request(Method::POST, "integrations/warehouse/resume")?;
-    nodes::send(resume).await.context("the warehouse is running, but may be paused; check its page under Sites")?;
+    let _ = bank.nodes.send_to_any(Method::POST, "integrations/warehouse/pause", |request| request.json(&reason)).await;
+    let resume = bank.nodes.send_to_any(Method::POST, "integrations/warehouse/resume", |request| request);
+    resume.await.context("the warehouse is running, but may be paused; check its page under Sites")?;
     Ok(())
 }
 
