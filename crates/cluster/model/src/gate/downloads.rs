@@ -81,7 +81,7 @@ pub(crate) fn note_clean_up(state: &mut State, event: &EventRecord, files: &[Wor
         let is_taken = state.file(account, &file.path).is_some_and(|stored| {
             is_readable_for_owner(state, account, &file.path, stored) && is_downloaded(state, account, stored)
         });
-        if is_taken {
+        if is_taken && state.gate.is_in_one_piece(file.transfer) {
             note_taken(state, account, file.transfer);
         }
     }

@@ -209,7 +209,6 @@ pub(super) fn mark_if_uncollected(state: &mut State, account: &AccountName, path
     let is_lost = (owner != *account || is_left_to_owner(state, account, path, file.transfer))
         && file.length > 0
         && (awaits_owner(state, account, path, file.transfer) || is_claimed())
-        && !crate::reconciliation::is_collected(state, file.transfer)
         && !state.gate.is_refused(file.transfer)
         && state.queue.events_of_contents(file.blob).all(only_checks)
         && runs::contents_selected_by_others(state, &owner).all(|blob| blob != file.blob);

@@ -50,16 +50,6 @@ pub(crate) fn note_download_by_owner(state: &mut State, file: TransferId) {
     }
 }
 
-/// Whether the owner has the whole file, so that the loss of another name means nothing.
-pub(crate) fn is_collected(state: &State, file: TransferId) -> bool {
-    // A file that a step has shared has this fact from the start.
-    let is_readable = |row: &Transfer| {
-        state.share_around(&row.account, &row.path).is_some()
-            && row.facts().iter().any(|fact| fact.kind == FactKind::Readable)
-    };
-    state.gate.is_in_one_piece(file) && state.transfer(file).is_some_and(is_readable)
-}
-
 /// Call this before a lost file is marked. If its delivery to the shared folder is on record, the loss needs a delivery of its own.
 pub(crate) fn note_uncollected(state: &mut State, owner: &AccountName, file: TransferId) {
     let is_closed =

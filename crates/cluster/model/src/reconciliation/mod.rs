@@ -42,9 +42,7 @@ mod values;
 
 pub use addressee::Addressee;
 pub use amount::Amount;
-pub(crate) use collections::{
-    is_collected, is_left_to, note_download_by_owner, note_new_name, note_uncollected, uploader_of,
-};
+pub(crate) use collections::{is_left_to, note_download_by_owner, note_new_name, note_uncollected, uploader_of};
 pub(crate) use endings::{
     has_one_reference, note_end, note_last_reference, note_left_out, note_lost_name, note_lost_selections, note_mark,
     note_run_state, note_takeover, note_unmet_condition,
