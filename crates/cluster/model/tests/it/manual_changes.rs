@@ -204,6 +204,23 @@ fn a_member_does_not_reopen_a_folder_that_its_group_has_closed() {
 }
 
 #[test]
+fn a_folder_of_a_group_stays_closed_for_one_member() {
+    let declared = |way: &str| json!({"folders": [{"path": "x", "direction": way, "title": "", "names": []}]});
+    let top = json!({"folder": "", "rights": ["list"]});
+    for (file, hand) in [
+        (json!({"folders": []}), declared("collect")),
+        (json!({"rights": [top]}), json!({"rights": [top, {"folder": "x", "rights": ["list"]}]})),
+    ] {
+        let mut state = upgraded();
+        let member = [setting(json!({"groups": ["g"]})), setting(json!({"rights": [top]}))];
+        by_file(&mut state, &[&[group(declared("both"))][..], &member].concat());
+        by_hand(&mut state, &setting(hand));
+        let found = overwritten(&state, &setting(file));
+        assert!(found.iter().any(|one| one.is_emergency), "{found:?}");
+    }
+}
+
+#[test]
 fn undoing_an_emergency_of_a_partner_is_recognised() {
     let rights = |rights: &[&str]| setting(json!({"rights": [{"folder": "in", "rights": rights}]}));
     let networks = |networks: &[&str]| setting(json!({"networks": networks}));

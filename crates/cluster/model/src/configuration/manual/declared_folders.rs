@@ -4,10 +4,11 @@ use super::ManualChange;
 use super::fields::short_digest;
 use super::item::ConfigurationItem;
 use super::review::{ManualReview, OverwrittenChange, author_of};
-use crate::partners::{AccountSettings, DeclaredFolder, Right};
+use crate::partners::{AccountSettings, DeclaredFolder, FolderRights, Right};
 use crate::state::State;
 
 pub(super) const FOLDERS: &str = "folders";
+const RIGHTS: &str = "rights";
 
 fn entry_of(folder: &DeclaredFolder, right: Right) -> String {
     short_digest(format!("{}={}", folder.path, right.name()))
@@ -16,13 +17,6 @@ fn entry_of(folder: &DeclaredFolder, right: Right) -> String {
 /// The folder's entries in that field, one for each of its rights.
 pub(super) fn entries_of(folder: &DeclaredFolder) -> impl Iterator<Item = String> {
     folder.direction.rights().iter().map(|right| entry_of(folder, *right))
-}
-
-/// Whether the change has taken the right away: from an earlier declaration, or from a folder that had the rights of its parent.
-fn has_withdrawn(change: &ManualChange, settings: AccountSettings<'_>, folder: &DeclaredFolder, right: Right) -> bool {
-    let parent = folder.path.as_str().rsplit_once('/').unwrap_or_default().0;
-    let has_declared = entries_of(folder).any(|entry| change.joined.contains(&entry));
-    change.left.contains(&entry_of(folder, right)) || (has_declared && settings.allows(right, parent))
 }
 
 fn settings_in<'a>(state: &'a State, item: &ConfigurationItem) -> Option<AccountSettings<'a>> {
@@ -34,7 +28,30 @@ fn settings_in<'a>(state: &'a State, item: &ConfigurationItem) -> Option<Account
 }
 
 impl ManualReview<'_> {
-    /// A right that a declaration by hand has taken from the item or one of its groups, and that the plan gives back.
+    /// Whether the change has taken the right away, by a declaration or by a rule for the same path.
+    fn has_withdrawn(
+        &self,
+        change: &ManualChange,
+        settings: AccountSettings<'_>,
+        folder: &DeclaredFolder,
+        right: Right,
+    ) -> bool {
+        let path = folder.path.as_str();
+        if change.field == RIGHTS {
+            let former: Vec<FolderRights> = serde_json::from_value(change.former.clone()).unwrap_or_default();
+            return folder.direction.rights().contains(&right)
+                && former.iter().all(|rule| rule.folder != path)
+                && settings.rights().iter().any(|rule| rule.folder == path);
+        }
+        let groups = settings.groups().iter().filter_map(|name| self.before.partners.groups().get(name));
+        let mut inherited = groups.flat_map(|group| AccountSettings::own(&group.settings).own_folders());
+        let was_given = settings.allows(right, path.rsplit_once('/').unwrap_or_default().0)
+            || inherited.any(|other| other.path == folder.path && other.direction.rights().contains(&right));
+        let has_declared = entries_of(folder).any(|entry| change.joined.contains(&entry));
+        change.field == FOLDERS && (change.left.contains(&entry_of(folder, right)) || (has_declared && was_given))
+    }
+
+    /// A right in a declared folder that was taken by hand from the item or one of its groups, and that the plan gives back.
     pub(super) fn declared_folder_opened(&self, item: &ConfigurationItem) -> Option<OverwrittenChange> {
         let before = settings_in(self.before, item)?;
         let after = settings_in(self.after, item)?;
@@ -44,11 +61,12 @@ impl ManualReview<'_> {
             before.folders().any(|folder| {
                 let path = folder.path.as_str();
                 let is_gained = |right: &Right| after.allows(*right, path) && !before.allows(*right, path);
-                Right::ALL.into_iter().filter(is_gained).any(|right| has_withdrawn(change, before, folder, right))
+                Right::ALL.into_iter().filter(is_gained).any(|right| self.has_withdrawn(change, before, folder, right))
             })
         };
-        let made = changes.find(|change| change.field == FOLDERS && is_undone(change))?;
-        let change = "a folder was declared with fewer rights".to_owned();
-        Some(OverwrittenChange { change, author: author_of(made), is_emergency: true })
+        let made = changes.find(is_undone)?;
+        let words =
+            if made.field == RIGHTS { "rights was narrowed" } else { "a folder was declared with fewer rights" };
+        Some(OverwrittenChange { change: words.to_owned(), author: author_of(made), is_emergency: true })
     }
 }
