@@ -54,7 +54,7 @@ fn note_taken(state: &mut State, owner: &AccountName, file: TransferId) {
     outcomes::note_download_by_owner(state, owner, file);
 }
 
-/// Call this when no run can find the file under this name, whoever has caused that. Returns whether a download has delivered it.
+/// Call this when the file leaves the reach of all runs, for any reason. Returns whether a download has delivered it.
 pub(super) fn settle_by_download(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
     if !has_entered_share(state, file.transfer) {
         return false;
