@@ -16,6 +16,13 @@ pub struct FolderRights {
     pub rights: Vec<Right>,
 }
 
+impl FolderRights {
+    /// Whether the path is this folder or is below it.
+    pub fn covers(&self, path: &str) -> bool {
+        is_within(&composed(path), &composed(&self.folder))
+    }
+}
+
 /// An action that a partner may take in a folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]

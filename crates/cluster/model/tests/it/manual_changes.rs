@@ -1,6 +1,6 @@
 //! A file learns which changes by hand it overwrites, and which of them were emergencies.
 
-mod declared_folders;
+mod rights;
 
 use flotilla_model::configuration;
 use flotilla_model::*;

@@ -188,7 +188,7 @@ impl Fields {
                 }
                 "folders" => {
                     for folder in serde_json::from_value::<Vec<crate::DeclaredFolder>>(value).unwrap_or_default() {
-                        self.entries(name, super::declared_folders::entries_of(&folder));
+                        self.entries(name, super::rights::entries_of(&folder));
                     }
                 }
                 _ => self.declared(name, setting.access().rule, &value),

@@ -16,7 +16,7 @@ use crate::state::State;
 /// Whether an account has more access with the fields `new` than with `old`. Both are the fields in force.
 pub(super) fn widens_access(item: &ConfigurationItem, old: &Fields, new: &Fields) -> bool {
     let opens = |field: &String| {
-        let rule = Rule::of(item, field).filter(|rule| !matches!(rule, Rule::Secret | Rule::Trusted));
+        let rule = Rule::of_single(item, field).filter(|rule| !matches!(rule, Rule::Secret | Rule::Trusted));
         rule.is_some_and(|rule| rule.opens(old.value(field), new.value(field)))
     };
     old.values.keys().chain(new.values.keys()).any(opens)
@@ -140,7 +140,7 @@ impl ManualReview<'_> {
         let ConfigurationItem::Group(changed) = item else { return None };
         member_changes(self.before, item, old, new).into_iter().rev().find_map(|found| {
             let MemberChange { account, group, field, change } = found;
-            let rule = Rule::of(item, field)?;
+            let rule = Rule::of_single(item, field)?;
             let (source, current) = inherited_value(self.before, account, field, None)?;
             let (winner, wanted) = inherited_value(self.after, account, field, None)?;
             let former = if change.is_of_set() {

@@ -11,13 +11,12 @@
 //! | `record` | remembering a change by hand, and forgetting it when a file takes it over |
 //! | `review` | the changes by hand that a plan would overwrite |
 //! | `groups` | the lock-outs that an account inherits |
-//! | `declared_folders` | the folders that a declaration has closed |
+//! | `rights` | the rights on folders that a plan gives back |
 //! | `holds` | the pauses and routes that hold the files of a route back |
 //! | `rules` | which changes lock somebody out, pause something or withdraw a key |
 //! | `withdrawals` | whether a change only takes access to accounts away |
 //! | `logged` | removals from before the upgrade, which only the audit log knows |
 
-mod declared_folders;
 mod fields;
 mod groups;
 mod holds;
@@ -25,6 +24,7 @@ mod item;
 mod logged;
 mod record;
 mod review;
+mod rights;
 mod rules;
 mod withdrawals;
 

@@ -228,7 +228,7 @@ pub fn settlement(
         let seen = row_digest(&(), &row);
         let old = fields_of_item(state, &item);
         if changed.contains(&item) {
-            let overwrites = Some(overwritten_digests(state, &item, &old, &fields_of_item(after, &item)));
+            let overwrites = Some(overwritten_digests(state, after, &item));
             settled.push(FileItem { item, stated, seen, overwrites, undoes: None });
         } else if row.clone().settled(&old, &old, Some(stated)) != row {
             settled.push(FileItem { item, stated, seen, overwrites: None, undoes: None });
@@ -257,7 +257,7 @@ pub(crate) fn settle_item(state: &mut State, before: &State, settled: &FileItem)
     let old = fields_of_item(before, item);
     let new = fields_of_item(state, item);
     let planned = overwrites.as_deref().unwrap_or_default();
-    if overwritten_digests(before, item, &old, &new).iter().any(|lost| !planned.contains(lost)) {
+    if overwritten_digests(before, state, item).iter().any(|lost| !planned.contains(lost)) {
         let reason = format!("{item} was changed by hand after the file was compared with it: apply the file again");
         return Err(BatchRefused { reason }.into());
     }

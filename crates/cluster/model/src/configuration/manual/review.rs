@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::declared_folders::FOLDERS;
 use super::fields::{ENTRIES, EXISTS, Fields, GROUP_ORDER, SSH_KEYS, fields_of_item, key_of};
 use super::groups::{fields_in_force, former_in_force, inherited_changes, member_changes, widens_access};
 use super::holds::paused_lane_left;
 use super::item::ConfigurationItem;
 use super::logged::logged_removals;
+use super::rights::{holds_rights, returned_rights};
 use super::rules::field_in_words;
 use super::{ManualChange, is_partner};
 use crate::Feature;
@@ -65,8 +65,10 @@ impl Configuration {
     }
 }
 
-/// Identifies the changes by hand that are lost if the item's fields turn from `old` into `new`.
-pub(super) fn overwritten_digests(state: &State, item: &ConfigurationItem, old: &Fields, new: &Fields) -> Vec<u64> {
+/// Identifies the changes by hand that are lost if the item becomes what it is in `after`.
+pub(super) fn overwritten_digests(state: &State, after: &State, item: &ConfigurationItem) -> Vec<u64> {
+    let old = &fields_of_item(state, item);
+    let new = &fields_of_item(after, item);
     let lost = state.configuration.changes_by_hand(item).iter().filter_map(|change| overwrite_of(change, old, new));
     // A partner must not be able to void its own lock-out by changing its password, or by adding a key again.
     let lost = lost.filter(|one| !is_partner(&one.change.by) || !one.returning.is_empty());
@@ -77,6 +79,8 @@ pub(super) fn overwritten_digests(state: &State, item: &ConfigurationItem, old: 
     if state.formats().has(Feature::StaffPermits) {
         let changes = member_changes(state, item, old, new);
         of_members.extend(changes.iter().map(|one| row_digest(one.group, &(&one.change.field, one.change.at_ms))));
+        let rights = returned_rights(state, after, item);
+        of_members.extend(rights.iter().map(|one| row_digest(&one.source, &(&one.change.field, one.change.at_ms))));
     }
     // A digest for each member would not fit in one part of a batch.
     let lost = lost.chain((!of_members.is_empty()).then(|| row_digest(&(), &of_members)));
@@ -119,12 +123,14 @@ impl<'a> ManualReview<'a> {
         found.extend(self.group_lock_out_left(item, &old, &new));
         found.extend(self.member_lock_out_left(item, &old, &new));
         found.extend(self.hold_removed(item, &old, &new));
-        let is_narrowed = lost.iter().any(|one| one.change.field == FOLDERS && !one.returning.is_empty());
-        found.extend(self.declared_folder_opened(item).filter(|_| !is_narrowed));
+        let mut named = Vec::new();
+        if let Some(right) = returned_rights(self.before, self.after, item).first() {
+            named.extend(right.change.field.split('.').next().filter(|_| right.source == *item));
+            found.push(right.describe(item));
+        }
         // Newest first, so that each field is named with its latest author.
         let mut judged: Vec<_> = lost.iter().rev().map(|one| (one, self.emergency(item, one, &old, &new))).collect();
         judged.sort_by_key(|(one, emergency)| (emergency.is_none(), one.change.is_creation()));
-        let mut named = Vec::new();
         for (one, emergency) in judged {
             let field = one.change.field.as_str();
             let is_emergency = emergency.is_some();
@@ -145,7 +151,7 @@ impl<'a> ManualReview<'a> {
     fn emergency(&self, item: &ConfigurationItem, lost: &Overwrite<'_>, old: &Fields, new: &Fields) -> Option<String> {
         let Overwrite { change, returning, dropped } = lost;
         let field = change.field.as_str();
-        if old.exists() && !new.exists() {
+        if (old.exists() && !new.exists()) || holds_rights(field) {
             return None;
         }
         if field == EXISTS {
@@ -244,7 +250,7 @@ impl<'a> ManualReview<'a> {
         inherited_changes(self.before, item, old, new).into_iter().rev().find_map(|(group, change)| {
             let field = change.field.as_str();
             let of_group = ConfigurationItem::Group(group.clone());
-            let rule = Rule::of(item, field)?;
+            let rule = Rule::of_single(item, field)?;
             let [old, new] = [self.before, self.after].map(|state| fields_in_force(state, account));
             let [was, is] = [self.before, self.after].map(|state| fields_of_item(state, &of_group));
             // If the plan changes the group's value, the group's own item reports that.

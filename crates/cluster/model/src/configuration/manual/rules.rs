@@ -7,8 +7,9 @@ use serde_json::{Value, json};
 
 use super::fields::{DESTINATIONS, ENTRIES, SSH_AUTHORITIES, SSH_KEYS, is_secret, key_of, short_digest};
 use super::item::ConfigurationItem;
+use super::rights::{RightsInForce, holds_rights};
 use crate::configuration::access::{AccessDeclaration, NO_ACCESS_EFFECT, Rule, SetRule};
-use crate::partners::{AccountSettings, FolderRights, Right, StoredSetting};
+use crate::partners::StoredSetting;
 
 /// The declaration of the setting that a field belongs to.
 pub(super) fn declaration_of(item: &ConfigurationItem, field: &str) -> AccessDeclaration {
@@ -81,18 +82,18 @@ fn is_within(inner: &Value, outer: &Value) -> bool {
     one_bits >= bits && (one ^ other).leading_zeros() >= bits
 }
 
-fn grants_more(from: &Value, to: &Value) -> bool {
-    let rules = [from, to].map(|value| serde_json::from_value::<Vec<FolderRights>>(value.clone()).unwrap_or_default());
-    let [from, to] = rules.clone().map(|rules| [StoredSetting::Rights(rules)]);
-    let from = AccountSettings::own(&from);
-    let to = AccountSettings::own(&to);
-    let mut folders = rules.iter().flatten().map(|rule| rule.folder.as_str()).chain([""]);
-    folders.any(|folder| Right::ALL.into_iter().any(|right| to.allows(right, folder) && !from.allows(right, folder)))
+fn rights_of(value: &Value) -> RightsInForce {
+    RightsInForce::new(serde_json::from_value(value.clone()).unwrap_or_default())
 }
 
 impl Rule {
     pub(super) fn of(item: &ConfigurationItem, field: &str) -> Option<Self> {
         Some(declaration_of(item, field).rule).filter(|rule| *rule != Self::Neutral)
+    }
+
+    /// The rule of a field that can be judged without the other fields. Rights on folders cannot.
+    pub(super) fn of_single(item: &ConfigurationItem, field: &str) -> Option<Self> {
+        Self::of(item, field).filter(|_| !holds_rights(field))
     }
 
     /// Whether an unset field allows least, unless it inherits a value.
@@ -124,7 +125,7 @@ impl Rule {
             // Without a list, SSH keys need a code only if the login was given a second factor. A list without SFTP lifts that too.
             Self::CodeProtocols if to.is_null() => !from.is_null(),
             Self::CodeProtocols => has_more(from, to, &json!(["sftp"])),
-            Self::Rights => grants_more(from, to),
+            Self::Rights => rights_of(to).grants_more_than(&rights_of(from)),
             Self::Secret | Self::Trusted => !to.is_null() && from != to,
         }
     }
@@ -133,7 +134,7 @@ impl Rule {
     pub(super) fn is_undone(&self, former: &Value, current: &Value, wanted: &Value, now_ms: u64) -> bool {
         // The file has seen the restriction if it keeps that, brings nothing back, and only adds something new.
         let builds_on_it = match self {
-            Self::Networks | Self::Protocols | Self::Rights => {
+            Self::Networks | Self::Protocols => {
                 let is_kept = |entry: &Value| entries(wanted).contains(entry);
                 let mut withdrawn = entries(former).iter().filter(|entry| !entries(current).contains(entry));
                 let added = || entries(wanted).iter().filter(|entry| !entries(current).contains(entry));
