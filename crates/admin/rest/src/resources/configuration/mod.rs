@@ -110,10 +110,14 @@ async fn apply(
         drop(turn);
         report.rehearsal = Some(admin.rehearse(&caller, before, after, period_s, crate::rehearsal::PATIENCE).await?);
     }
-    if let Some((parts, last)) = batch.filter(|_| !dry_run) {
-        let remedy = "either all changes were made or none; apply the file again";
-        super::staging::commit(&admin, &caller, parts, last, remedy).await?;
-        report.is_applied = !report.changes.is_empty();
+    match batch {
+        Some((parts, _)) if dry_run => super::staging::authorise(&admin, &caller, &parts).await?,
+        Some((parts, last)) => {
+            let remedy = "either all changes were made or none; apply the file again";
+            super::staging::commit(&admin, &caller, parts, last, remedy).await?;
+            report.is_applied = !report.changes.is_empty();
+        }
+        None => {}
     }
     Ok(web::Json(report))
 }

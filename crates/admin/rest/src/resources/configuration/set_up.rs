@@ -165,9 +165,15 @@ pub async fn save(
         Ok::<_, Vec<ApiError>>((batch, scope.shown(&state, report)))
     });
     let (batch, mut report) = planning.await.map_err(|error| vec![ApiError::internal(error.to_string())])??;
-    if let Some((parts, last)) = batch.filter(|_| !dry_run) {
-        staging::commit(&admin, &caller, parts, last, UNKNOWN_OUTCOME).await.map_err(|error| vec![error])?;
-        report.is_applied = true;
+    match batch {
+        Some((parts, _)) if dry_run => {
+            staging::authorise(&admin, &caller, &parts).await.map_err(|error| vec![error])?
+        }
+        Some((parts, last)) => {
+            staging::commit(&admin, &caller, parts, last, UNKNOWN_OUTCOME).await.map_err(|error| vec![error])?;
+            report.is_applied = true;
+        }
+        None => {}
     }
     Ok(report)
 }
