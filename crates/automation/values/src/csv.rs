@@ -205,6 +205,7 @@ impl<'a> CsvRows<'a> {
         row.ends.clear();
         row.loose_delimiter = None;
         row.quoted.clear();
+        row.has_decimal_comma = self.has_decimal_comma;
         let mut place = InField::Start;
         loop {
             let mut used = 0;

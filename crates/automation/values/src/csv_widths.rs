@@ -53,6 +53,14 @@ fn later_groups<'a>(fields: &'a [Cow<'a, str>]) -> Option<&'a [Cow<'a, str>]> {
     has_digits(first.trim_start_matches(['-', '+']), 1..=3).then_some(&rest[..=last])
 }
 
+/// The field that continues the first one, if the two read like `2.000,75`.
+fn later_decimals<'a>(fields: &'a [Cow<'a, str>]) -> Option<&'a [Cow<'a, str>]> {
+    let [units, decimals, ..] = fields else { return None };
+    let units = units.trim_start_matches(['-', '+']).replace(['.', '\'', ' ', '\u{a0}', '\u{202f}'], "");
+    let is_amount = has_digits(&units, 1..=usize::MAX) && has_digits(decimals.trim_end_matches(['-', '+']), 1..=3);
+    is_amount.then_some(&fields[1..2])
+}
+
 /// Whether only one of the row's first columns begins with a space, as in `Smith, John`.
 fn has_divided_text(row: &Row, columns: usize) -> bool {
     let is_spaced = |at: &usize| column_of(row, *at).is_some_and(|bytes| bytes.starts_with(b" "));
@@ -72,10 +80,12 @@ impl WidthSearch {
         let texts = texts_of(row);
         self.columns_min = Some(self.columns_min.map_or(texts.len(), |least| least.min(texts.len())));
 
-        match texts.get(column..).filter(|_| may_be_cut(row, column)).and_then(later_groups) {
+        let later_pieces = if row.has_decimal_comma { later_decimals } else { later_groups };
+        let padded_digits = if row.has_decimal_comma { 2 } else { 3 };
+        match texts.get(column..).filter(|_| may_be_cut(row, column)).and_then(later_pieces) {
             Some(groups) => {
                 let first = *self.split.get_or_insert(row.position);
-                if groups.iter().any(|group| group.len() > 2 && group.starts_with('0')) {
+                if groups.iter().any(|group| group.len() >= padded_digits && group.starts_with('0')) {
                     self.evident.get_or_insert((first, ReadProblem::SplitAmount));
                 }
             }

@@ -45,6 +45,8 @@ pub(crate) struct Row {
     pub(crate) loose_delimiter: Option<u8>,
     /// In CSV, the columns that have quotes, in order.
     pub(crate) quoted: Vec<usize>,
+    /// In CSV, a comma within an amount begins its decimals.
+    pub(crate) has_decimal_comma: bool,
 }
 
 /// The text of a field. A line may end before the field does.
@@ -75,6 +77,7 @@ impl Row {
             ends: Vec::new(),
             loose_delimiter: None,
             quoted: Vec::new(),
+            has_decimal_comma: false,
         }
     }
 }

@@ -175,6 +175,17 @@ fn a_row_that_is_no_wider_than_others_fails_if_its_fields_show_a_shift() {
 }
 
 #[test]
+fn an_unquoted_decimal_comma_fails_although_the_row_is_no_wider() {
+    let settings = "comma";
+    for rows in ["Ann,\"10,50\",rent\nBob,2000,75\n", "Bob,2.000,5\n", "Ann,10,4711\nBob,-7,05\n"] {
+        let file = format!("sep=,\na,b,c\n{rows}");
+        let error = crate::reading(CSV, settings, "a=sum(b)").read(&mut file.as_bytes()).unwrap_err().to_string();
+        assert!(error.contains("unquoted comma"), "{file}: {error}");
+    }
+    check(CSV, settings, "a=sum(b)", "sep=,\na,b,c\nAnn,\"10,50\",12\nBob,2000,75\n", "2010.50");
+}
+
+#[test]
 fn quotes_semicolons_and_second_currencies_are_no_signs_of_a_shift() {
     check(CSV, "", "a=sum(a[2=S])", "\"a\";\" \"\n\"4\";\"S\"\n\"3\";\"H\"\n", "4");
     check(CSV, "", "a=sum(b)", "a;b;c\nrent;-500;734.56\n", "-500");
