@@ -90,6 +90,8 @@ impl KnownFile {
         // A run that a person has released at the old site replaces that of the new site, whose guard may have run later.
         if self.cut_off_ms == common.cut_off_ms || late.lifted_cut_off_ms > common.lifted_cut_off_ms {
             self.cut_off_ms = late.cut_off_ms.filter(|at_ms| Some(*at_ms) != self.lifted_cut_off_ms);
+        } else if late.cut_off_ms != common.cut_off_ms {
+            self.rival_cut_off_ms = late.cut_off_ms;
         }
         self.bars.retain(|bar| late.bars.contains(bar) || !common.bars.contains(bar));
         self.bars.extend(late.bars.difference(&common.bars).filter(|bar| **bar != Rule::NoFileOfStoppedSender));

@@ -50,6 +50,8 @@ pub(crate) struct KnownFile {
     cut_off_ms: Option<u64>,
     /// The cut-off that a release has lifted. A repeated restore of late files does not bring it back.
     lifted_cut_off_ms: Option<u64>,
+    /// The cut-off of the old site's run, if both sites have judged the file. Either run may continue after late files.
+    rival_cut_off_ms: Option<u64>,
     /// For each receiver, the numbers of earlier copies with which a person wants the file delivered. Each works once.
     consents: BTreeSet<(Receiver, usize)>,
     /// The repetitions that people have ordered for a file without a guard.
@@ -122,6 +124,7 @@ impl Ledger {
             customer_generation: self.customer_generation,
             cut_off_ms: None,
             lifted_cut_off_ms: None,
+            rival_cut_off_ms: None,
             consents: BTreeSet::new(),
             orders: BTreeMap::new(),
         };
@@ -203,6 +206,9 @@ impl Ledger {
         let file = self.files.get_mut(&file).unwrap();
         file.bars.retain(|rule| *rule == Rule::NoRejectedFile && !file.is_reopened);
         file.customer_generation = self.customer_generation;
+        if let Some(missed_ms) = file.rival_cut_off_ms.take_if(|cut_off_ms| *cut_off_ms <= now_ms) {
+            file.cut_off_ms = Some(missed_ms);
+        }
         file.lifted_cut_off_ms = file.cut_off_ms.take_if(|cut_off_ms| *cut_off_ms <= now_ms).or(file.lifted_cut_off_ms);
     }
 
