@@ -197,3 +197,31 @@ fn a_confirmed_repetition_at_the_new_site_leaves_nothing_open() {
     let lost_answer = [Work, decide(Verb::DoItAgain), AllSites(Condition::Silent), Work];
     check(Flow::OneSite, &[twin(1)], &[Work], &[&lost_answer[..], &[decide(Verb::ItHappened), Work]].concat());
 }
+
+#[test]
+fn attempts_of_both_sites_never_read_as_one_delivery() {
+    let lost_answer = [AllSites(Condition::Silent), Work, Work];
+    let again = [Work, decide(Verb::DoItAgain)];
+    let delivered = [&again[..], &[AllSites(Condition::Up), Work]].concat();
+    let confirmed = [&again[..], &lost_answer, &[decide(Verb::ItHappened), Work]].concat();
+    let discarded = [&lost_answer[..], &[decide(Verb::Discard)]].concat();
+    for at_old_site in [&lost_answer[..], &discarded] {
+        for at_new_site in [&delivered, &confirmed] {
+            let mut world = crate::examples::world_of(Flow::OneSite);
+            for action in [&[twin(1), SAVE], at_old_site, &[PROMOTE], at_new_site, &[LATE_FILES]].concat() {
+                world.act(action);
+            }
+            let day = crate::balances::reconcile(world.row_of(1).unwrap(), 0, u64::MAX);
+            assert!(day.has_unknown_outcomes() || day.has_repetitions(), "{at_old_site:?}, {at_new_site:?}: {day:?}");
+            world.finish();
+            assert_eq!(world.ledger.violations, []);
+        }
+    }
+}
+
+#[test]
+fn a_release_lifts_the_cut_off_of_the_old_run_that_has_replaced_the_new_one() {
+    let at_old_site = [Site(Receiver::Host, Condition::Down), twin(1), SAVE, Work, HoursPass(24), Work];
+    let at_new_site = [PROMOTE, Work, LATE_FILES, Action::Operator(OperatorAction::All(Verb::Release)), HoursPass(8)];
+    breaks_no_rule(Flow::OneSite, &[&at_old_site[..], &at_new_site].concat());
+}

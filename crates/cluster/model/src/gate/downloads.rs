@@ -1,19 +1,18 @@
 //! A member's checked file that the owner of a shared folder downloads and clears away, instead of leaving it to a run.
 
+use super::parts::{PartFate, is_in_run, note_lost_part, settle_part};
 use super::verdicts::mark_if_uncollected;
-use super::{awaits_owner, has_entered_share};
+use super::{awaits_owner, has_entered_share, has_gone_beyond_shares};
 use crate::expectations::ResumedDownloads;
 use crate::files::{FileRecord, Walk, shares_folder};
 use crate::formats::Feature;
-use crate::ids::TransferId;
+use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
-use crate::queue::EventRecord;
-use crate::reconciliation::{self, is_left_to, uploader_of};
-use crate::runs::WorkFile;
+use crate::outcomes;
+use crate::reconciliation::{is_left_to, uploader_of};
 use crate::state::State;
 use crate::tracking::{Activity, ActivityKind};
-use crate::transfers::{self, MarkChange, Undelivered};
-use crate::{DownloadedFile, outcomes, runs};
+use crate::transfers::Undelivered;
 
 fn sender_of(state: &State, file: TransferId) -> Option<&AccountName> {
     uploader_of(state, file).or_else(|| state.gate.standings.get(&file)?.sender.as_ref())
@@ -30,28 +29,23 @@ pub(super) fn is_left_to_owner(state: &State, account: &AccountName, path: &File
     is_left_to(state, &owner, file) || is_shared_by_step()
 }
 
-/// Whether the file is readable in the account's own folder, and still waits for a run of that account.
-fn is_readable_for_owner(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
+/// Whether the file is readable in the account's own folder, and still waits for a run of that account to select it.
+fn is_ready_for_owner(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
+    let is_open =
+        matches!(state.gate.fate_of(file.transfer, file.blob), Some(PartFate::Awaited | PartFate::Downloaded));
     has_entered_share(state, file.transfer)
-        && is_left_to_owner(state, account, path, file.transfer)
+        && ((is_open && sender_of(state, file.transfer) != Some(account))
+            || is_left_to_owner(state, account, path, file.transfer))
         && state.owner_of(account, path.as_str()) == *account
         && !state.gate.has_bar(file.transfer)
         && state.queue.events_of_contents(file.blob).next().is_none()
-}
-
-/// The same, if no run has selected the file.
-fn is_ready_for_owner(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
-    is_readable_for_owner(state, account, path, file)
-        && runs::contents_selected_by_others(state, account).all(|blob| blob != file.blob)
+        && !is_in_run(state, account, file.blob)
 }
 
 fn is_downloaded(state: &State, account: &AccountName, file: &FileRecord) -> bool {
-    file.fetched_ms.is_some() || ResumedDownloads::of(state, account).completed_ms(file.transfer, file.sha256).is_some()
-}
-
-fn note_taken(state: &mut State, owner: &AccountName, file: TransferId) {
-    reconciliation::note_download_by_owner(state, file);
-    outcomes::note_download_by_owner(state, owner, file);
+    file.fetched_ms.is_some()
+        || matches!(state.gate.fate_of(file.transfer, file.blob), Some(PartFate::Downloaded | PartFate::Taken))
+        || ResumedDownloads::of(state, account).completed_ms(file.transfer, file.sha256).is_some()
 }
 
 /// Call this when the file leaves the reach of all runs, for any reason. Returns whether a download has delivered it.
@@ -64,30 +58,29 @@ pub(super) fn settle_by_download(state: &mut State, account: &AccountName, path:
     let owner = at.owner;
     let is_taken = is_ready_for_owner(state, &owner, &path, file) && is_downloaded(state, &owner, file);
     if is_taken {
-        note_taken(state, &owner, file.transfer);
+        settle_part(state, &owner, file.transfer, file.blob, PartFate::Taken);
     }
     is_taken
 }
 
-/// Settles the downloaded files among those that a run has selected only to delete them.
-pub(crate) fn note_clean_up(state: &mut State, event: &EventRecord, files: &[WorkFile]) {
-    let steps = &event.route.steps;
-    let only_deletes = steps.iter().all(|step| matches!(step.kind(), "schedule" | "select" | "delete"))
-        && steps.iter().any(|step| step.kind() == "delete");
-    if !only_deletes || state.partners.groups().is_empty() {
-        return;
+/// The file and the contents that the account has now downloaded in full, if they have entered a shared folder.
+fn completed_by(state: &State, download: &Activity, present: Option<&FileRecord>) -> Option<(TransferId, BlobId)> {
+    let recorded = download.downloaded_file();
+    let file = recorded
+        .map(|one| one.transfer)
+        .or_else(|| present.filter(|file| Some(file.blob) == download.fetched).map(|file| file.transfer));
+    let file = file.filter(|file| has_entered_share(state, *file))?;
+    if let Some(contents) = download.fetched {
+        return Some((file, contents));
     }
-    for WorkFile { account, file } in files {
-        let is_taken = state.file(account, &file.path).is_some_and(|stored| {
-            is_readable_for_owner(state, account, &file.path, stored) && is_downloaded(state, account, stored)
-        });
-        if is_taken && state.gate.is_in_one_piece(file.transfer) {
-            note_taken(state, account, file.transfer);
-        }
-    }
+    let sha256 = recorded?.sha256;
+    ResumedDownloads::of(state, &download.account).completed_ms(file, sha256)?;
+    let stored = present.filter(|one| one.transfer == file && one.sha256 == sha256).map(|one| one.blob);
+    let whole = state.transfer(file).filter(|_| state.gate.is_in_one_piece(file)).map(|row| row.blob);
+    Some((file, stored.or(whole)?))
 }
 
-/// Follows the record of an owner's download. The owner may have claimed the file by a rename, or the file may have gone since.
+/// Records an owner's download. The owner may have claimed the file by a rename, or the file may have gone since.
 pub(crate) fn follow_download(state: &mut State, download: &Activity) {
     let account = &download.account;
     if download.kind != ActivityKind::Download
@@ -99,23 +92,28 @@ pub(crate) fn follow_download(state: &mut State, download: &Activity) {
         return;
     }
     let Ok(path) = FilePath::parse(&download.path) else { return };
-    if let Some(file) = state.file(account, &path).filter(|file| has_entered_share(state, file.transfer)).cloned()
-        && !awaits_owner(state, account, &path, file.transfer)
-    {
-        settle_by_download(state, account, &path, &file);
+    let present = state.file(account, &path).cloned();
+    let Some((file, contents)) = completed_by(state, download, present.as_ref()) else { return };
+    let present = present.filter(|one| one.blob == contents);
+    let fate = state.gate.fate_of(file, contents);
+    let is_delivered_otherwise = match fate {
+        None => has_gone_beyond_shares(state, file),
+        Some(PartFate::Selected) => has_gone_beyond_shares(state, file) || is_in_run(state, account, contents),
+        Some(fate) => fate == PartFate::Taken,
+    };
+    if is_delivered_otherwise || sender_of(state, file) == Some(account) || state.gate.has_bar(file) {
+        return;
     }
 
-    let Some(DownloadedFile { transfer, sha256, .. }) = download.downloaded_file() else { return };
-    let gone = Some(Undelivered::Gone);
-    // The mark does not say which part of an archive has gone.
-    let is_misreported = has_entered_share(state, transfer)
-        && state.gate.is_in_one_piece(transfer)
-        && state.transfer(transfer).is_some_and(|row| row.account != *account && row.mark() == gone.as_ref())
-        && (download.fetched.is_some()
-            || ResumedDownloads::of(state, account).completed_ms(transfer, sha256).is_some());
-    if is_misreported {
-        note_taken(state, account, transfer);
-        transfers::change_mark(state, transfer, MarkChange::Replace { from: gone, to: None });
+    let is_marked = state.transfer(file).is_some_and(|row| row.mark() == Some(&Undelivered::Gone));
+    if fate == Some(PartFate::Lost) || (fate.is_none() && is_marked) || !state.has_live_contents(contents) {
+        return settle_part(state, account, file, contents, PartFate::Taken);
+    }
+    if fate.is_some() || is_left_to_owner(state, account, &path, file) {
+        state.gate.set_fate(file, contents, PartFate::Downloaded);
+    }
+    if let Some(present) = present.filter(|_| !awaits_owner(state, account, &path, file)) {
+        settle_by_download(state, account, &path, &present);
     }
 }
 
@@ -126,7 +124,7 @@ pub(crate) fn note_filing(state: &mut State, account: &AccountName, from: &FileP
     }
     // The owner, in contrast, may claim a file by a rename, and download it afterwards.
     let is_by_member = has_entered_share(state, file.transfer) && state.owner_of(account, from.as_str()) != *account;
-    if !settle_by_download(state, account, from, file) && is_by_member {
+    if !settle_by_download(state, account, from, file) && is_by_member && !note_lost_part(state, account, from, file) {
         mark_if_uncollected(state, account, from, file);
     }
 }

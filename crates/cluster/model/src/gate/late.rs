@@ -220,6 +220,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
         is_quarantined_late,
         repeated_parts,
         shared_by_sender,
+        parts,
         // The other site may have delivered the file in the same event.
         failed_sends: _,
     } = late;
@@ -235,6 +236,9 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
     own.families.extend(families);
     own.lookalikes.extend(lookalikes);
     own.shared_by_sender.extend(shared_by_sender);
+    for (contents, fate) in parts {
+        own.parts.entry(contents).and_modify(|own| *own = fate.max(*own)).or_insert(fate);
+    }
     own.has_parts |= has_parts;
     own.is_split |= is_split;
     own.has_left |= has_left;

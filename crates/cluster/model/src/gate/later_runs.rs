@@ -8,7 +8,7 @@ use super::shares::awaited_sharing;
 use super::standing::is_shared;
 use crate::Feature;
 use crate::files::Walk;
-use crate::ids::TransferId;
+use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::{EventRecord, FileSubject};
 use crate::routes::{ShareOutlook, all_routes_of, passing_steps, rests, wait_for_run};
@@ -65,10 +65,21 @@ pub(super) fn present_names<'a>(state: &'a State, account: &AccountName, file: &
 /// shared it.
 pub(crate) fn note_stranded_upload(state: &mut State, event: &EventRecord) {
     let Some(own) = event.file() else { return };
+    let stranded = stranded_contents(state, event, own);
+    let is_unmarked = state.transfer(own.transfer).is_some_and(|row| row.mark().is_none());
+    if !super::parts::note_parts(state, event, &stranded) && !stranded.is_empty() && is_unmarked {
+        transfers::change_mark(state, own.transfer, MarkChange::Set(Undelivered::Gone));
+    }
+}
+
+fn stranded_contents(state: &State, event: &EventRecord, own: &FileSubject) -> BTreeSet<BlobId> {
     let account = &event.account;
     let file = own.transfer;
-    if !state.gate.is_unsent(file) || passing_steps(&event.route.steps).next().is_some() {
-        return;
+    // Parts in a shared folder have left, but may still wait for a schedule.
+    let is_open =
+        state.gate.is_unsent(file) || (super::parts::has_parts(state, file) && !has_gone_beyond_shares(state, file));
+    if !is_open || passing_steps(&event.route.steps).next().is_some() {
+        return BTreeSet::new();
     }
     let leaves_its_files = state.formats().has(Feature::BalancedDays)
         && !event.route.steps.iter().any(|step| matches!(step.kind(), "delete" | "afterwards"));
@@ -89,8 +100,9 @@ pub(crate) fn note_stranded_upload(state: &mut State, event: &EventRecord) {
     };
     let mut stranded: BTreeSet<_> =
         state.runs.work_files(event).into_iter().filter(is_stranded).map(|one| one.file.blob).collect();
-    if stranded.is_empty() || state.transfer(file).is_none_or(|row| row.mark().is_some()) {
-        return;
+    let is_marked = state.transfer(file).is_none_or(|row| row.mark().is_some());
+    if stranded.is_empty() || (is_marked && state.gate.is_in_one_piece(file)) {
+        return stranded;
     }
     // A row keeps only a few names, and none from the move of a folder.
     let top = state.folder(account, "").filter(|_| state.formats().has(Feature::BalancedDays));
@@ -99,7 +111,5 @@ pub(crate) fn note_stranded_upload(state: &mut State, event: &EventRecord) {
             stranded.remove(&found.blob);
         }
     }
-    if !stranded.is_empty() {
-        transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));
-    }
+    stranded
 }

@@ -18,6 +18,7 @@
 //! | `shared_uploads` | guarded uploads that are delivered by becoming readable |
 //! | `shares` | twins that other accounts may have downloaded |
 //! | `later_runs` | files that await a schedule which shares them, or their shared folder's owner |
+//! | `parts` | the parts of an archive that such runs, or downloads, take one by one |
 //! | `lost_originals` | originals that `afterwards` must deliver although their names are gone |
 //! | `places` | paths at sites: the latest version, and the trigger that must follow |
 //! | `consent` | the effects of a release and of a rejection |
@@ -53,6 +54,7 @@ mod lost_originals;
 mod lost_periods;
 mod objection;
 mod old_fetches;
+mod parts;
 mod passage;
 mod places;
 mod refusals;
@@ -93,7 +95,7 @@ pub(crate) use copies::{
     note_late_refusal, only_twin_at, proves_absence,
 };
 pub use downloads::depends_on_download;
-pub(crate) use downloads::{follow_download, is_read_back, note_clean_up, note_filing};
+pub(crate) use downloads::{follow_download, is_read_back, note_filing};
 pub(crate) use expiry::{EXAMINED_PER_TICK, expire};
 pub use fallbacks::is_finished_fallback;
 pub use flights::left_out;
@@ -105,6 +107,7 @@ pub(crate) use lost_periods::{
     may_doubt_run, note_abandoned_run, note_late_twin, note_refetched_file, note_run_by_name,
 };
 pub(crate) use old_fetches::{may_repeat_old_fetch, note_old_fetch, note_uncertain_download};
+pub(crate) use parts::{has_waiting_part, note_clean_up, note_selected_parts};
 pub(crate) use places::note_places;
 pub(crate) use refusals::has_failed_to_send;
 pub(crate) use sender_entries::SenderEntry;

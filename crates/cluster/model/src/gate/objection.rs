@@ -253,6 +253,11 @@ impl Objection {
                 format!("{path} has come in transfer {archive}, which was rejected or replaced")
             }
             Self::Unchecked => format!("{path} has not passed the checks of its route"),
+            Self::Withdrawn if !passage.state.gate.is_in_one_piece(held) => {
+                format!(
+                    "{path}, or another part of its upload, was deleted from its sender's folder before this delivery"
+                )
+            }
             Self::Withdrawn => format!("{path} was deleted from its sender's folder before this delivery"),
             Self::Disabled { account, .. } => format!("the account {account} was disabled before this delivery"),
             Self::Removed { account } => format!("the account {account} was removed before this delivery"),

@@ -64,6 +64,7 @@ impl<'a> SenderEntry<'a> {
             state.gate.change_standing(self.file.transfer, |row| {
                 row.shared_by_sender.insert((self.digest(), self.file.blob));
                 row.add_contents([self.file.blob]);
+                row.parts.remove(&self.file.blob);
             });
         }
     }

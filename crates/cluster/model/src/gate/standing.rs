@@ -106,6 +106,8 @@ pub(super) struct Standing {
     /// The contents that the sender has moved or copied into a shared folder, each after the digest of that folder.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) shared_by_sender: BTreeSet<(u64, BlobId)>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) parts: BTreeMap<BlobId, super::parts::PartFate>,
 }
 
 /// The last fields count only if one is set, so that stored snapshots keep their digests.
@@ -143,6 +145,9 @@ impl Hash for Standing {
         }
         if !self.shared_by_sender.is_empty() {
             ("shared by sender", &self.shared_by_sender).hash(hasher);
+        }
+        if !self.parts.is_empty() {
+            ("parts", &self.parts).hash(hasher);
         }
     }
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::downloads::{is_left_to_owner, settle_by_download};
 use super::later_runs::awaits_owner;
 use super::lost_periods::is_unaccounted;
+use super::parts::note_lost_part;
 use super::shares::awaited_sharing;
 use super::standing::{Bar, is_shared, track};
 use super::{Gate, short_digest_of};
@@ -160,7 +161,7 @@ pub(crate) fn withdraw_file(state: &mut State, account: &AccountName, path: &Fil
 
 /// Marks a guarded file that loses the name under which a schedule was going to find it. A selection under another name ends the mark.
 pub(crate) fn note_lost_name(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) {
-    if settle_by_download(state, account, path, file) {
+    if settle_by_download(state, account, path, file) || note_lost_part(state, account, path, file) {
         return;
     }
     crate::reconciliation::note_lost_name(state, account, file);
@@ -168,7 +169,7 @@ pub(crate) fn note_lost_name(state: &mut State, account: &AccountName, path: &Fi
 }
 
 /// Whether a guarded file is unfinished, and may have been delivered without a record.
-fn is_in_doubt(state: &State, file: TransferId) -> bool {
+pub(super) fn is_in_doubt(state: &State, file: TransferId) -> bool {
     let open = state.gate.standings.get(&file).filter(|row| row.is_guarded && !row.is_processed);
     open.is_some_and(|row| (row.has_left && row.has_unknown_deliveries) || is_unaccounted(state, file))
         && state.formats().has(Feature::SafeRecovery)
@@ -315,6 +316,7 @@ pub(crate) fn withdraw_folder(
             withdraw(state, account, path, file);
             files.extend(name.map(|name| (name, file)));
         }
+        files.retain(|(name, file)| !note_lost_part(state, account, name, file));
         mark_if_awaited(state, account, &files, &Undelivered::Gone);
         return Ok(());
     }

@@ -179,7 +179,7 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
             };
             let route = is_completed.then_some(&*event.route);
             let waits = |one: &WorkFile| is_awaited_after(state, one, route) || is_left_to_schedule(state, event, one);
-            let is_final = is_last_run || !row.work.places.iter().any(waits);
+            let is_final = (is_last_run || !row.work.places.iter().any(waits)) && !gate::has_waiting_part(state, *file);
             let is_skipped = state.transfer(*file).is_some_and(|transfer| transfer.marked_as().is_some());
             row.work.is_delivered |= is_done && is_final && !is_skipped;
         });

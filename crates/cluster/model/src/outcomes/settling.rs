@@ -21,6 +21,8 @@ const OPEN_PAUSE_MS: u64 = 60_000;
 const IDLE_PAUSE_MS: u64 = 3_600_000;
 /// A restore of late files brings the archive, and with it the chance of a resubmission, after the rows.
 const RESTORE_MS: u64 = 86_400_000;
+/// A download continues after the deletion of its file, and is recorded only when it ends.
+const DOWNLOAD_MS: u64 = 86_400_000;
 
 pub(crate) fn settle_soon(state: &mut State, file: TransferId) {
     let keys: Vec<_> = watches_of(state, file).map(OutcomeWatch::key).collect();
@@ -47,6 +49,7 @@ fn can_be_selected(state: &State, one: &WorkFile) -> bool {
         shares || route.takes(&one.file.path)
     };
     state.has_live_contents(one.file.blob)
+        && !state.gate.is_taken(file, one.file.blob)
         && (!state.gate.has_bar(file)
             || routes::all_routes_of(state, &one.account)
                 .any(|route| takes(route) && !holds::is_withheld(state, file, Some(route))))
@@ -70,7 +73,9 @@ fn final_outcome(state: &State, row: &OutcomeWatch) -> Option<FileOutcome> {
         None
     } else if row.is_accepted() {
         Some(FileOutcome::Accepted)
-    } else if row.work.places.iter().any(|one| can_be_selected(state, one)) {
+    } else if row.work.places.iter().any(|one| can_be_selected(state, one))
+        || (gate::has_waiting_part(state, file) && !state.gate.has_bar(file))
+    {
         None
     } else if gate::may_have_arrived(state, file) || (row.work.may_have_left && !state.gate.is_guarded(file)) {
         Some(FileOutcome::Failed)
@@ -79,6 +84,14 @@ fn final_outcome(state: &State, row: &OutcomeWatch) -> Option<FileOutcome> {
     } else {
         Some(FileOutcome::Rejected)
     }
+}
+
+/// Whether the owner of a shared folder may still be downloading a file that has been deleted.
+fn may_be_downloading(state: &State, file: TransferId) -> bool {
+    let last_ms = state.transfer(file).map(|row| row.touched_ms().max(row.last_fact_ms().unwrap_or(0)));
+    gate::has_entered_share(state, file)
+        && !gate::has_gone_beyond_shares(state, file)
+        && last_ms.is_some_and(|at_ms| state.clock_ms() < at_ms.saturating_add(DOWNLOAD_MS))
 }
 
 /// Starts the file's next answer. Returns the outcome if a closing mail is due.
@@ -116,7 +129,10 @@ fn examine(state: &mut State, key: &OutcomeKey) -> Option<FileOutcome> {
         awaits_receipt(state, row.file.transfer)
     } else {
         let may_be_confirmed = row.answers.corrections.is_refused && state.as2.dispatches(key.0).next().is_some();
-        may_be_confirmed || is_restoring || state.contents.has_contents(row.file.blob)
+        may_be_confirmed
+            || is_restoring
+            || may_be_downloading(state, key.0)
+            || state.contents.has_contents(row.file.blob)
     };
     let may_return = may_change
         && !(row.answers.routes.is_empty() && row.answers.corrections.told.is_empty())

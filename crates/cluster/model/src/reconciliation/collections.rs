@@ -46,6 +46,15 @@ pub(crate) fn note_new_name(state: &mut State, account: &AccountName, path: &Fil
 /// Ends the wait for the owner's run, because the owner has taken the file without one.
 pub(crate) fn note_download_by_owner(state: &mut State, file: TransferId) {
     if is_recording(state) {
+        record(state, vec![(vec![file], FactKind::Downloaded)]);
+    }
+}
+
+/// Ends the wait for the owner, who has taken all parts of the file that are not lost.
+pub(crate) fn note_partial_collection(state: &mut State, file: TransferId) {
+    if is_recording(state)
+        && state.transfer(file).is_some_and(|row| FileLedger::of(row.facts(), u64::MAX).awaits_mailbox())
+    {
         record(state, vec![(vec![file], FactKind::Readable)]);
     }
 }
@@ -87,16 +96,18 @@ pub(super) fn note_collection(state: &mut State, event: &EventRecord, mut files:
     for file in files {
         let paths = names.remove(&file).unwrap_or_default();
         let is_barred = state.gate.has_bar(file);
-        if !is_barred && paths.iter().any(|path| gate::awaits_owner(state, &event.account, path, file)) {
+        let is_awaited = paths.iter().any(|path| gate::awaits_owner(state, &event.account, path, file));
+        if !is_barred && (is_awaited || gate::has_waiting_part(state, file)) {
             continue;
         }
         let is_excluded = state.has_excluded_every_delivery(event);
         let is_checked = is_completed && event.route.has_guard() && !is_barred && !is_excluded;
+        let is_unsettled = state.transfer(file).is_some() && !state.gate.follows_parts(file);
         if is_checked || gate::has_gone_beyond_shares(state, file) {
             let first = shared_copy(event, event.route.steps.len() as u32, file, None);
             let handover = Handover { twin: repeated_twin(state, file), ..first };
             facts.push((vec![file], FactKind::Arrived(Box::new(handover))));
-        } else if is_completed && !is_excluded && paths.is_empty() && state.transfer(file).is_some() {
+        } else if is_completed && !is_excluded && paths.is_empty() && is_unsettled {
             transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));
         } else {
             let kind = if is_completed { ClosureKind::Skipped } else { kind_of_abandonment(state, file, end) };

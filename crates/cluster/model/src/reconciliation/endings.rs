@@ -259,6 +259,9 @@ pub(crate) fn note_mark(state: &mut State, file: TransferId, change: &MarkChange
         MarkChange::Set(Undelivered::Gone | Undelivered::GoneInDoubt) => {
             end(state, files, Affected::Waiting, ClosureKind::Deleted, DELETED);
         }
+        MarkChange::Set(Undelivered::PartGone) if is_recording(state) => {
+            record(state, vec![(files, FactKind::PartLost)])
+        }
         MarkChange::Set(Undelivered::Replaced | Undelivered::ReplacedInDoubt) => {
             let reason = "the file was withdrawn in favour of a later copy";
             end(state, files, Affected::Waiting, ClosureKind::Withdrawn, reason);

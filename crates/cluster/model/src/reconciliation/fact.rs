@@ -57,6 +57,27 @@ pub(super) enum FactKind {
     Readable,
     /// The sender has moved or copied a file that was at rest into a shared folder, from which a run of the owner takes it.
     LeftToOwner,
+    /// The owner of a shared folder has downloaded all that seemed lost or still open.
+    Downloaded,
+    /// A part of an archive has gone before a run took it.
+    PartLost,
+    Contested(Box<Contest>),
+}
+
+/// A delivery on which both the old and the new cluster have worked.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(super) struct Contest {
+    pub(super) kind: ContestKind,
+    /// The new cluster's run.
+    pub(super) run: EventId,
+    pub(super) destination: Addressee,
+}
+
+/// What the old cluster has done with a file that the new cluster may have delivered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) enum ContestKind {
+    Sent,
+    Refused,
 }
 
 /// A twin that the file seemed to repeat, until a late receipt refused it.

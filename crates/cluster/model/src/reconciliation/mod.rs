@@ -11,6 +11,7 @@
 //! | `reconciler`, `equation`, `exception` | the sum over many rows, and its result |
 //! | `questions` | events that have had an unknown outcome before |
 //! | `late_receipts` | AS2 receipts that contradict a recorded outcome |
+//! | `contests` | deliveries on which both clusters have worked after a recovery |
 //! | `shares` | deliveries to shared folders |
 //! | `collections` | members' files that the owner of a shared folder takes on |
 //! | `side_files` | trigger files and answers |
@@ -20,6 +21,7 @@
 mod addressee;
 mod amount;
 mod collections;
+mod contests;
 mod endings;
 mod equation;
 mod exception;
@@ -42,7 +44,10 @@ mod values;
 
 pub use addressee::Addressee;
 pub use amount::Amount;
-pub(crate) use collections::{is_left_to, note_download_by_owner, note_new_name, note_uncollected, uploader_of};
+pub(crate) use collections::{
+    is_left_to, note_download_by_owner, note_new_name, note_partial_collection, note_uncollected, uploader_of,
+};
+pub(crate) use contests::Attempts;
 pub(crate) use endings::{
     has_one_reference, note_end, note_last_reference, note_left_out, note_lost_name, note_lost_selections, note_mark,
     note_run_state, note_takeover, note_unmet_condition,
@@ -50,7 +55,7 @@ pub(crate) use endings::{
 pub use equation::{Equation, SumKey, Tally};
 pub use exception::{Exception, ExceptionKind};
 pub use fact::Decider;
-pub(crate) use fact::{Fact, Occasion};
+pub(crate) use fact::{ContestKind, Fact, Occasion};
 pub use gaps::{RecordGap, RecordGapKind, gap_of_old_row, gaps_of_missing, old_stored_files, record_gaps};
 pub(crate) use handovers::{note_calls, note_denial, note_doubts, note_finished_files, note_links, note_publication};
 pub(crate) use hold_mails::note_hold_mail;

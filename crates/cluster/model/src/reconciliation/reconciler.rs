@@ -140,6 +140,7 @@ impl Reconciler {
         self.check_completeness(row, &facts);
         let ledger = FileLedger::of(&facts, until_ms);
         self.list_late_refusals(row, &facts, &ledger);
+        self.list_contests(row, &facts, &ledger);
         let is_counted = |one: &&Obligation<'_>| {
             // A needless delivery appears only if an earlier period has shown it as open.
             let was_never_shown = one.is_void() && one.opened_ms >= Some(since_ms);
@@ -221,6 +222,26 @@ impl Reconciler {
             {
                 let exception = self.exception(row, one, ExceptionKind::Unexplained);
                 self.list(Exception { at_ms: fact.at_ms, reason: LATE_REFUSAL.to_owned(), decided: None, ..exception });
+            }
+        }
+    }
+
+    fn list_contests(&mut self, row: &Transfer, facts: &[Fact], ledger: &FileLedger<'_>) {
+        let facts = &facts[..facts.partition_point(|fact| fact.at_ms < self.scope.until_ms)];
+        for (index, fact) in facts.iter().enumerate() {
+            if let FactKind::Contested(contest) = &fact.kind
+                && let Some(one) = contest.unlisted_in(ledger, &facts[index..])
+                && fact.at_ms.max(one.changed_ms()) >= self.scope.since_ms
+                && self.scope.shows(one)
+            {
+                let (kind, reason) = contest.in_words();
+                let exception = self.exception(row, one, kind);
+                self.list(Exception {
+                    reason: reason.to_owned(),
+                    decided: None,
+                    has_arrived: one.has_arrival,
+                    ..exception
+                });
             }
         }
     }

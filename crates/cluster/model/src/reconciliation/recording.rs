@@ -143,7 +143,11 @@ impl Transfer {
         let mut is_left = false;
         for fact in self.facts() {
             match &fact.kind {
-                FactKind::Arrived(_) | FactKind::Readable | FactKind::Doubted(_) | FactKind::Truncated { .. } => {
+                FactKind::Arrived(_)
+                | FactKind::Readable
+                | FactKind::Downloaded
+                | FactKind::Doubted(_)
+                | FactKind::Truncated { .. } => {
                     return false;
                 }
                 FactKind::Ended(closure) => is_left = closure.kind.is_completion() && !closure.awaited.is_empty(),
@@ -172,7 +176,7 @@ impl Transfer {
             FactKind::SideFile(_) | FactKind::HoldMail(_) => {
                 self.facts().len() < FACTS_MAX / 2 && self.facts().iter().all(|known| known.kind != fact.kind)
             }
-            FactKind::Split => self.facts().iter().all(|known| known.kind != FactKind::Split),
+            FactKind::Split | FactKind::Contested(_) => self.facts().iter().all(|known| known.kind != fact.kind),
             FactKind::Read(new) => {
                 let latest = self.readings(u64::MAX).next_back();
                 latest.is_none_or(|known| known.values != new.values || known.sums != new.sums)
@@ -203,6 +207,8 @@ impl Transfer {
             | FactKind::Ended(_)
             | FactKind::TwinRefused(_)
             | FactKind::LeftToOwner
+            | FactKind::Downloaded
+            | FactKind::PartLost
             | FactKind::Readable => changes_ledger(),
         }
     }

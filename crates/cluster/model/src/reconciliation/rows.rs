@@ -85,10 +85,13 @@ impl Transfer {
                 },
                 FactKind::TwinRefused(refused) => keeps(Some(refused.run)),
                 FactKind::HoldMail(mail) => keeps(Some(mail.run)),
+                FactKind::Contested(contest) => keeps(Some(contest.run)),
                 FactKind::Read(kept) => is_visible(&kept.account),
                 FactKind::Received
                 | FactKind::Readable
                 | FactKind::LeftToOwner
+                | FactKind::Downloaded
+                | FactKind::PartLost
                 | FactKind::Denied(_)
                 | FactKind::Split
                 | FactKind::Truncated { .. } => true,

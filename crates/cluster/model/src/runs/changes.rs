@@ -377,7 +377,7 @@ fn select_files(
     let found: Vec<_> = files.iter().filter(|one| !event.route.has_work_area() || is_found(one)).cloned().collect();
     reserve(state, event.id, &found)?;
     gate::note_selection(state, &files);
-    gate::note_clean_up(state, event, &files);
+    gate::note_selected_parts(state, event, step, &files);
     crate::recovery::doubt_selected_copies(state, event, step, &files);
     crate::outcomes::note_selection(state, event, step, &files);
     transfers::note_selection(state, event.id, &files, adds);

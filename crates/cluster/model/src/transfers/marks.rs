@@ -71,7 +71,7 @@ impl MarkChange {
         let Some(row) = state.transfers.get(&id) else { return };
         let lacks_route = matches!(row.mark(), Some(Undelivered::NoRoute { .. } | Undelivered::AwaitsRun { .. }));
         let is_temporary = row.marked_as() == Some(UndeliveredKind::TemporaryName);
-        let is_gone = matches!(row.mark(), Some(Undelivered::Gone | Undelivered::GoneInDoubt));
+        let is_gone = matches!(row.mark(), Some(Undelivered::Gone | Undelivered::GoneInDoubt | Undelivered::PartGone));
         match self {
             Self::Set(mark) => state.transfers.mark_transfer(id, Some(mark)),
             Self::Selected(event) if row.waits_for(event) => {
@@ -145,7 +145,9 @@ pub(crate) fn clear_marks_of_selected(state: &mut State, event: &EventRecord, st
         if state.transfer(id).is_some_and(|row| row.waits_for(event.id)) {
             return_to_log(state, id);
         }
-        change_mark(state, id, MarkChange::Selected(event.id));
+        if state.gate.mark_for_parts(id).is_none() {
+            change_mark(state, id, MarkChange::Selected(event.id));
+        }
     }
 }
 

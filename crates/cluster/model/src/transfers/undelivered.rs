@@ -94,6 +94,8 @@ pub(crate) enum Undelivered {
     ReplacedInDoubt,
     /// A restore of late files has left out an uncollected publication, because the file was sent again.
     PublicationDropped,
+    /// Like `Gone`, for some of the parts of an archive.
+    PartGone,
 }
 
 /// Why a file is not delivered, as shown to users. Partners may read the reason, so it names no site, route or other account.
@@ -119,6 +121,7 @@ impl Undelivered {
             | Self::Replaced
             | Self::ReplacedInDoubt
             | Self::GoneInDoubt
+            | Self::PartGone
             | Self::Gone => Some(UndeliveredKind::DeliverySkipped),
             Self::AwaitsRun { .. } | Self::AwaitsNextRun | Self::ContinuedBy(_) => None,
         }
@@ -137,6 +140,9 @@ impl Undelivered {
                 the records are incomplete, so the receiver may have both"
                 .to_owned(),
             Self::Gone => "the file was overwritten or deleted before a schedule took it".to_owned(),
+            Self::PartGone => "a part of the file was overwritten, moved or deleted before a schedule took it; \
+                the other parts are not affected, so do not send the whole file again"
+                .to_owned(),
             Self::GoneInDoubt => "the file was overwritten or deleted with no delivery on record; \
                 the records are incomplete, so ask the receiver before sending it again"
                 .to_owned(),

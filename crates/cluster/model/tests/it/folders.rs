@@ -37,10 +37,14 @@ fn apply(state: &mut State, command: Command) -> Result<Outcome, Rejection> {
 }
 
 fn copy(from: &str, to: &str) -> Command {
+    copy_in("b", from, to)
+}
+
+pub(crate) fn copy_in(account: &str, from: &str, to: &str) -> Command {
     let from = path(from);
     let to = path(to);
     Command::Files(CopyEntry(CopyEntry {
-        account: name("b"),
+        account: name(account),
         from,
         to,
         replaces: Replaces::Nothing,

@@ -10,6 +10,7 @@
 //! | `progress` | how far the old site's runs had come: the deliveries that are done or in doubt |
 //! | `new_site` | what the new site has done since the promotion |
 //! | `both_sites` | steps that have run at both sites, or at neither |
+//! | `contests` | the record of such steps for the reconciliation |
 //! | `plan` | the comparison, and the order of its changes |
 //! | `transfers`, `log_rows`, `scanning` | the change for each transfer, its row in the log, and its scanner's verdict |
 //! | `names`, `runs`, `ends` | its parts: files and folders, open events, and ended ones |
@@ -26,6 +27,7 @@
 
 mod both_sites;
 mod change;
+mod contests;
 mod ends;
 mod holders;
 mod log_rows;

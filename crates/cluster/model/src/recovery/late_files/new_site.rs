@@ -109,9 +109,9 @@ impl<'a> Sites<'a> {
 
     /// Whether the file was deleted, overwritten, replaced or continued at the old site before a schedule of either site took it.
     pub(super) fn has_lost_its_name(&self, old_row: &Transfer) -> bool {
-        use crate::transfers::Undelivered::{ContinuedBy, Gone, GoneInDoubt, Replaced, ReplacedInDoubt};
+        use crate::transfers::Undelivered::{ContinuedBy, Gone, GoneInDoubt, PartGone, Replaced, ReplacedInDoubt};
         let mut runs = self.new_runs.get(old_row.id).iter().filter_map(|event| self.new.queue.events().get(event));
-        matches!(old_row.mark(), Some(Gone | GoneInDoubt | Replaced | ReplacedInDoubt | ContinuedBy(_)))
+        matches!(old_row.mark(), Some(Gone | GoneInDoubt | PartGone | Replaced | ReplacedInDoubt | ContinuedBy(_)))
             && self.accepts_all_changes()
             && !self.new.gate.has_records(old_row.id)
             && !self.is_renamed_at_new(old_row)

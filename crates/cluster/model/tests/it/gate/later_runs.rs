@@ -13,43 +13,43 @@ use crate::holds::holds;
 use crate::outcomes::{answer_route, answered};
 
 const OPEN: [u64; 6] = [0, 1, 0, 0, 0, 1];
-const DELIVERED: [u64; 6] = [0, 1, 1, 0, 0, 0];
-const ENDED: [u64; 6] = [0, 1, 0, 0, 1, 0];
+pub(super) const DELIVERED: [u64; 6] = [0, 1, 1, 0, 0, 0];
+pub(super) const ENDED: [u64; 6] = [0, 1, 0, 0, 1, 0];
 
-fn upload(state: &State) -> &Transfer {
+pub(super) fn upload(state: &State) -> &Transfer {
     state.transfer(TransferId(1)).unwrap()
 }
 
 /// The first upload in its sender's report.
-fn report(state: &State) -> Reconciliation {
+pub(super) fn report(state: &State) -> Reconciliation {
     let accounts = Some([(upload(state).account.clone(), 0)].into());
     let mut reconciler = Reconciler::new(ReconciliationScope { until_ms: u64::MAX, accounts, ..Default::default() });
     reconciler.add(upload(state));
     reconciler.finish()
 }
 
-fn reported(state: &State) -> [u64; 6] {
+pub(super) fn reported(state: &State) -> [u64; 6] {
     counts(&report(state))
 }
 
-fn is_skipped(state: &State) -> bool {
+pub(super) fn is_skipped(state: &State) -> bool {
     state.undelivered(upload(state)).is_some()
 }
 
-fn remove(account: &str, file: &str) -> Command {
+pub(super) fn remove(account: &str, file: &str) -> Command {
     Command::Files(RemoveFile { account: name(account), path: path(file), expected: None })
 }
 
-fn guard(state: &mut State, id: EventId) {
+pub(super) fn guard(state: &mut State, id: EventId) {
     change(state, id, RunChange::Guard(Box::new(with_id("1"))));
 }
 
-fn schedule(folder: &str, steps: Vec<Step>) -> Command {
+pub(super) fn schedule(folder: &str, steps: Vec<Step>) -> Command {
     let start = vec![action(ActionKind::Schedule), step(ActionKind::Select, &format!(r#""folder":"{folder}""#))];
     route("a", "file.scheduled.s", [start, steps].concat())
 }
 
-fn run_with(state: &mut State, file: &str) -> EventId {
+pub(super) fn run_with(state: &mut State, file: &str) -> EventId {
     apply(state, [fire(Firing::Now)]);
     let id = claimed(state, 1, 1)[0];
     let select =
@@ -250,8 +250,24 @@ fn a_schedule_that_cleans_up_leaves_a_downloaded_payment_delivered() {
     apply(&mut state, [download("a", "out/x"), schedule("out", vec![action(ActionKind::Delete)])]);
     let sending = vec![action(ActionKind::Schedule), step(ActionKind::Select, r#""folder":"out""#), send()];
     apply(&mut state, [route("a", "file.scheduled.pay", sending)]);
-    run_with(&mut state, "out/x");
-    assert_eq!((reported(&state), is_skipped(&state)), (DELIVERED, false));
+    let id = run_with(&mut state, "out/x");
+    assert!(finishes(&mut state, id, &[RunChange::Delete]));
+    assert_eq!((answered(&mut state), reported(&state), is_skipped(&state)), (vec![Accepted], DELIVERED, false));
+}
+
+#[test]
+fn the_download_of_a_copy_counts_in_whichever_order_the_names_go() {
+    for state in [checked_for_owner("out", "payments/x"), shared_by_step()] {
+        for names in [["out/x", "work/x"], ["work/x", "out/x"]] {
+            let mut state = state.clone();
+            apply(&mut state, [crate::folders::copy_in("a", "out/x", "work/x"), download("a", "work/x")]);
+            apply(&mut state, names.map(|name| remove("a", name)));
+            assert_eq!(
+                (answered(&mut state), reported(&state), is_skipped(&state)),
+                (vec![Accepted], DELIVERED, false)
+            );
+        }
+    }
 }
 
 /// A step of the member `b` has moved its checked upload into the shared folder, where it waits for the owner's schedule.
@@ -326,10 +342,10 @@ fn a_download_that_is_recorded_after_the_deletion_corrects_the_report() {
         let whole = crate::activity::downloaded("a", "out/x", 1, CREATED_MS);
         let rows = vec![Activity { file: Some(Box::new(contents.recorded())), ..whole }];
         apply(&mut state, [remove("b", "payments/x")]);
-        assert!(is_skipped(&state));
+        assert_eq!((answered(&mut state), is_skipped(&state)), (vec![Failed], true));
 
         apply(&mut state, [RecordActivity { rows, now_ms: CREATED_MS }.into()]);
-        assert_eq!(answered(&mut state), [Failed, Accepted]);
+        assert_eq!(answered(&mut state), [Accepted]);
         assert_eq!((reported(&state), is_skipped(&state)), (DELIVERED, false));
     }
 }

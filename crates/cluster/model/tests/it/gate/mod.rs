@@ -11,6 +11,7 @@
 //! | `later_runs` | files that await `afterwards`, a schedule that shares them, or a shared folder's owner |
 //! | `old_fetches` | the next version of a file that was left at its site |
 //! | `partial_deliveries` | the state of a file that was overtaken, or has reached only some destinations |
+//! | `parts` | archives whose parts are paid, downloaded or lost one by one |
 //! | `reconciliation` | the facts that deliveries leave, and their sum for a period |
 //! | `repetitions` | twins, and the consent that their delivery needs |
 //! | `schedules` | runs that deliver several files |
@@ -29,6 +30,7 @@ mod later_runs;
 mod lost_periods;
 mod old_fetches;
 mod partial_deliveries;
+mod parts;
 pub(crate) mod reconciliation;
 mod repetitions;
 mod schedules;

@@ -1,0 +1,236 @@
+//! The fate of each part of a guarded archive that later runs, or the owner of a shared folder, take one by one. The parts share one
+//! transfer and its mark, so one part must neither hide the loss of another nor answer for it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::Gate;
+use super::later_runs::{awaits_owner, has_gone_beyond_shares, is_awaited_at};
+use crate::files::FileRecord;
+use crate::ids::{BlobId, TransferId};
+use crate::names::{AccountName, FilePath};
+use crate::queue::EventRecord;
+use crate::routes::passing_steps;
+use crate::runs::{self, WorkFile};
+use crate::state::State;
+use crate::transfers::{self, MarkChange, Undelivered};
+use crate::{Feature, outcomes, reconciliation};
+
+/// What has become of one part. A file in one piece has a fate only after its download. A later variant is further advanced.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum PartFate {
+    /// A later run is set up to take the part.
+    Awaited,
+    /// The part has lost the name under which that run would have found it.
+    Lost,
+    /// The owner of the shared folder has downloaded the part, but a run may still take it.
+    Downloaded,
+    /// A run has selected the part for a delivery.
+    Selected,
+    /// The part was downloaded, and has left the reach of all runs.
+    Taken,
+}
+
+impl Gate {
+    pub(super) fn fate_of(&self, file: TransferId, contents: BlobId) -> Option<PartFate> {
+        self.standings.get(&file)?.parts.get(&contents).copied()
+    }
+
+    pub(super) fn parts_of(&self, file: TransferId) -> impl Iterator<Item = (BlobId, PartFate)> {
+        self.standings.get(&file).into_iter().flat_map(|row| &row.parts).map(|(blob, fate)| (*blob, *fate))
+    }
+
+    pub(super) fn set_fate(&mut self, file: TransferId, contents: BlobId, fate: PartFate) {
+        self.change_standing(file, |row| row.parts.extend([(contents, fate)]));
+    }
+
+    pub(crate) fn follows_parts(&self, file: TransferId) -> bool {
+        self.parts_of(file).next().is_some()
+    }
+
+    pub(crate) fn is_taken(&self, file: TransferId, contents: BlobId) -> bool {
+        self.fate_of(file, contents) == Some(PartFate::Taken)
+    }
+
+    /// The mark of a file that has lost parts.
+    pub(crate) fn mark_for_parts(&self, file: TransferId) -> Option<Undelivered> {
+        let lost = self.parts_of(file).filter(|(_, fate)| *fate == PartFate::Lost).count();
+        let is_partial = lost < self.parts_of(file).count();
+        (lost > 0).then_some(if is_partial { Undelivered::PartGone } else { Undelivered::Gone })
+    }
+}
+
+pub(super) fn has_parts(state: &State, file: TransferId) -> bool {
+    state.gate.standings.get(&file).is_some_and(|row| row.is_guarded && row.is_split)
+        && state.formats().has(Feature::BalancedDays)
+}
+
+/// Whether a part still lies in a folder, and waits for its run.
+pub(crate) fn has_waiting_part(state: &State, file: TransferId) -> bool {
+    let mut parts = state.gate.parts_of(file);
+    !state.gate.is_in_one_piece(file)
+        && parts.any(|(blob, fate)| {
+            matches!(fate, PartFate::Awaited | PartFate::Downloaded) && state.has_live_contents(blob)
+        })
+}
+
+pub(super) fn is_in_run(state: &State, account: &AccountName, contents: BlobId) -> bool {
+    runs::contents_selected_by_others(state, account).any(|other| other == contents)
+}
+
+/// Whether a run of `owner` has selected a part, and has not delivered it yet.
+fn has_part_on_its_way(state: &State, owner: &AccountName, file: TransferId) -> bool {
+    let mut selected = state.gate.parts_of(file).filter(|(_, fate)| *fate == PartFate::Selected);
+    selected.any(|(blob, _)| is_in_run(state, owner, blob) || !has_gone_beyond_shares(state, file))
+}
+
+/// Gives the file the mark that its lost parts call for, unless its present mark has another cause.
+fn update_mark(state: &mut State, file: TransferId) {
+    let row = state.transfer(file);
+    let present = row.and_then(|row| row.mark()).cloned();
+    let is_free = present.is_none() || row.is_some_and(|row| row.awaited_run().is_some());
+    let is_of_parts = matches!(present, Some(Undelivered::Gone | Undelivered::PartGone));
+    match state.gate.mark_for_parts(file) {
+        Some(mark) if (is_free || is_of_parts) && present.as_ref() != Some(&mark) => {
+            let is_in_doubt = mark == Undelivered::Gone && super::verdicts::is_in_doubt(state, file);
+            let mark = if is_in_doubt { Undelivered::GoneInDoubt } else { mark };
+            transfers::change_mark(state, file, MarkChange::Set(mark));
+        }
+        None if present == Some(Undelivered::PartGone) => {
+            reconciliation::note_download_by_owner(state, file);
+            transfers::change_mark(state, file, MarkChange::Replace { from: present, to: None });
+        }
+        _ => {}
+    }
+}
+
+/// Records that a part is lost or taken, and what follows for the whole file. `owner` is the account whose folder had it.
+pub(super) fn settle_part(state: &mut State, owner: &AccountName, file: TransferId, contents: BlobId, fate: PartFate) {
+    state.gate.set_fate(file, contents, fate);
+    update_mark(state, file);
+    outcomes::settle_soon(state, file);
+    if has_waiting_part(state, file) || has_part_on_its_way(state, owner, file) {
+        return;
+    }
+    match state.gate.mark_for_parts(file) {
+        Some(Undelivered::PartGone) => return reconciliation::note_partial_collection(state, file),
+        Some(_) => return,
+        None => {}
+    }
+    reconciliation::note_download_by_owner(state, file);
+    outcomes::note_download_by_owner(state, owner, file);
+    if state.transfer(file).is_some_and(|row| row.mark() == Some(&Undelivered::Gone)) {
+        transfers::change_mark(state, file, MarkChange::Replace { from: Some(Undelivered::Gone), to: None });
+    }
+}
+
+/// Records the parts that the completed run of an upload leaves to later runs. Returns whether there are any.
+pub(super) fn note_parts(state: &mut State, event: &EventRecord, stranded: &BTreeSet<BlobId>) -> bool {
+    let Some(file) = event.file().map(|own| own.transfer) else { return false };
+    if !has_parts(state, file) || passing_steps(&event.route.steps).next().is_some() {
+        return false;
+    }
+    let files = state.runs.work_files(event);
+    let is_partly_sent = has_gone_beyond_shares(state, file);
+    // A schedule may select a part as soon as it has passed its checks.
+    let owners: BTreeSet<_> = files.iter().map(|one| state.owner_of(&one.account, one.file.path.as_str())).collect();
+    let selected: BTreeSet<_> = owners.iter().flat_map(|one| runs::contents_selected_by_others(state, one)).collect();
+    let fate_of = |one: &WorkFile| {
+        let is_awaited = one.file.transfer == file && is_awaited_at(state, &one.account, &one.file.path, file);
+        let has_left = is_partly_sent && !runs::is_in_folder(state, &one.account, &one.file.path, one.file.blob);
+        let fate = match one.file.blob {
+            blob if selected.contains(&blob) => PartFate::Selected,
+            blob if stranded.contains(&blob) => PartFate::Lost,
+            _ => PartFate::Awaited,
+        };
+        (is_awaited && !has_left).then_some((one.file.blob, fate))
+    };
+    let parts: Vec<_> = files.iter().filter_map(fate_of).collect();
+    if parts.is_empty() {
+        return false;
+    }
+    state.gate.change_standing(file, |row| {
+        // A resubmission makes new parts.
+        let known = std::mem::take(&mut row.parts);
+        row.parts.extend(parts.into_iter().map(|(blob, fate)| (blob, known.get(&blob).copied().unwrap_or(fate))));
+    });
+    if state.gate.mark_for_parts(file).is_some() {
+        update_mark(state, file);
+    }
+    true
+}
+
+/// Records the parts that a run has selected in order to deliver or to share them.
+pub(crate) fn note_selected_parts(state: &mut State, event: &EventRecord, step: u32, files: &[WorkFile]) {
+    let is_part = |one: &&WorkFile| {
+        !state.gate.is_in_one_piece(one.file.transfer)
+            && state.gate.fate_of(one.file.transfer, one.file.blob).is_some()
+            && (event.route.delivers_after(state, step as usize)
+                || event.route.sharing_of(state, &one.account, &one.file.path).is_some())
+    };
+    let parts: BTreeSet<_> = files.iter().filter(is_part).map(|one| (one.file.transfer, one.file.blob)).collect();
+    for file in BTreeSet::from_iter(parts.iter().map(|(file, _)| *file)) {
+        let own = parts.iter().filter(|(other, _)| *other == file);
+        state.gate.change_standing(file, |row| row.parts.extend(own.map(|(_, blob)| (*blob, PartFate::Selected))));
+        if state.gate.mark_for_parts(file).is_some() {
+            update_mark(state, file);
+        }
+    }
+}
+
+/// Follows the loss of a name. Returns whether the contents have a fate that decides its effect.
+pub(super) fn note_lost_part(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
+    let fate = match state.gate.fate_of(file.transfer, file.blob) {
+        None | Some(PartFate::Selected) => return false,
+        Some(fate) => fate,
+    };
+    let owner = state.owner_of(account, path.as_str());
+    let was_needed = is_awaited_at(state, account, path, file.transfer)
+        || awaits_owner(state, account, path, file.transfer)
+        || reconciliation::has_one_reference(state, file.blob);
+    let is_selected = [account, &owner].into_iter().any(|one| is_in_run(state, one, file.blob));
+    if was_needed && !is_selected && !state.gate.is_refused(file.transfer) {
+        match fate {
+            PartFate::Awaited => settle_part(state, &owner, file.transfer, file.blob, PartFate::Lost),
+            PartFate::Downloaded => settle_part(state, &owner, file.transfer, file.blob, PartFate::Taken),
+            _ => {}
+        }
+    }
+    !state.gate.is_refused(file.transfer)
+}
+
+/// Settles the parts that a completed run has only cleared away.
+pub(crate) fn note_clean_up(state: &mut State, event: &EventRecord) {
+    let steps = &event.route.steps;
+    if event.file().is_some() || event.route.has_guard() || passing_steps(steps).next().is_some() {
+        return;
+    }
+    let is_open = |(_, fate): &(BlobId, PartFate)| matches!(fate, PartFate::Awaited | PartFate::Downloaded);
+    let mut open = Vec::new();
+    for file in transfers::transfers_of_run(state, event) {
+        open.extend(state.gate.parts_of(file).filter(is_open).map(|(blob, fate)| (file, blob, fate)));
+    }
+    if open.is_empty() {
+        return;
+    }
+
+    let account = &event.account;
+    let mut names: BTreeMap<BlobId, Vec<FilePath>> = BTreeMap::new();
+    let originals = state.runs.originals(event).into_iter().map(|one| (one.blob, one.path));
+    let results = state.runs.work_files(event).into_iter().map(|one| (one.file.blob, one.file.path));
+    for (blob, path) in originals.chain(results) {
+        let is_present = runs::is_in_folder(state, account, &path, blob);
+        names.entry(blob).or_default().extend(is_present.then_some(path));
+    }
+    let deletes = steps.iter().any(|step| step.kind() == "delete");
+    for (file, blob, fate) in open {
+        let Some(paths) = names.get(&blob) else { continue };
+        if fate == PartFate::Downloaded && !paths.iter().any(|path| awaits_owner(state, account, path, file)) {
+            settle_part(state, account, file, blob, PartFate::Taken);
+        } else if fate == PartFate::Awaited && deletes && paths.is_empty() {
+            settle_part(state, account, file, blob, PartFate::Lost);
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! Archives whose parts are paid, downloaded or lost one by one.
+
+use flotilla_model::outcomes::FileOutcome::{Accepted, Failed, Held, Rejected};
+use flotilla_model::reconciliation::ExceptionKind;
+
+use super::later_runs::{DELIVERED, ENDED, is_skipped, remove, report, reported, run_with, schedule, upload};
+use super::shares::sharing;
+use super::*;
+use crate::folders::relocate;
+use crate::holds::holds;
+use crate::outcomes::{answer_route, answered};
+
+const PARTS: [(&str, u128); 2] = [("x", 11), ("y", 12)];
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum End {
+    Paid,
+    Deleted,
+    Downloaded,
+    ClaimedAndKept,
+    DownloadRecordedLate,
+}
+
+/// The sender's archive is unpacked into the folder `out` of `a`, and has passed its guard.
+fn unpacked(sender: &str) -> (State, EventId) {
+    let is_member = sender == "b";
+    let folder = if is_member { "payments" } else { "out" };
+    let steps = vec![action(ActionKind::Decompress), action(ActionKind::Guard), action(ActionKind::Hold)];
+    let mut state = if is_member { sharing(Vec::new()) } else { cluster(Vec::new()) };
+    let send_and_delete = vec![send(), action(ActionKind::Delete)];
+    apply(&mut state, [schedule("out", send_and_delete), route(sender, "file.received", steps), answer_route(sender)]);
+    apply(&mut state, [stored(sender, "all.zip", 1, 1)]);
+    let id = claimed(&mut state, 1, 1)[0];
+    for (part, blob) in PARTS {
+        let RunChange::HoldResult { result, holders } = result(&format!("{folder}/{part}"), blob) else { panic!() };
+        change(&mut state, id, RunChange::HoldResult { result: WorkFile { account: name(sender), ..result }, holders });
+    }
+    change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    let files = [with_id("1").files, with_id("2").files].concat();
+    change(&mut state, id, RunChange::Guard(Box::new(GuardCheck { files, ..with_id("1") })));
+    (state, id)
+}
+
+fn download_of(state: &State, file: &str) -> Command {
+    let stored = state.file(&name("a"), &path(file)).unwrap();
+    let contents = DownloadedFile { transfer: stored.transfer, length: stored.length, sha256: stored.sha256 };
+    let whole = crate::activity::downloaded("a", file, stored.blob.0, CREATED_MS);
+    let rows = vec![Activity { file: Some(Box::new(contents.recorded())), ..whole }];
+    RecordActivity { rows, now_ms: CREATED_MS }.into()
+}
+
+fn finish(state: &mut State, part: &str, end: End) {
+    let file = &format!("out/{part}");
+    let download = download_of(state, file);
+    match end {
+        End::Paid => {
+            let id = run_with(state, file);
+            if send_file(state, id, 0) == STOPPED {
+                ended(state, id, WorkEnd::Returned);
+                assert!(reason(state, id).contains("or another part of its upload, was deleted"));
+                assert!(release(state, id, 0) && send_file(state, id, 0) == Outcome::Done);
+            }
+            let Command::Runs(ChangeRun(delete)) = change_of(state, id, RunChange::Delete) else { unreachable!() };
+            apply(state, [Command::Runs(ChangeRun(ChangeRun { step: 3, ..delete }))]);
+            ended(state, id, WorkEnd::Done);
+        }
+        End::Deleted => apply(state, [remove("a", file)]),
+        End::Downloaded => apply(state, [download, remove("a", file)]),
+        End::DownloadRecordedLate => apply(state, [remove("a", file), download]),
+        End::ClaimedAndKept => {
+            let kept = &format!("done/{part}");
+            apply(state, [relocate("a", file, kept)]);
+            let download = download_of(state, kept);
+            apply(state, [download]);
+        }
+    }
+}
+
+#[test]
+fn an_archive_is_accepted_only_when_each_part_has_left() {
+    let by_hand = [End::Paid, End::Deleted, End::Downloaded, End::ClaimedAndKept, End::DownloadRecordedLate];
+    for (sender, ends) in [("a", &by_hand[..2]), ("b", &by_hand[..])] {
+        for (first, second) in ends.iter().flat_map(|first| ends.iter().map(move |second| (*first, *second))) {
+            let case = format!("{sender}: {first:?}, {second:?}");
+            let (mut state, id) = unpacked(sender);
+            ended(&mut state, id, WorkEnd::Done);
+            finish(&mut state, "x", first);
+            assert_eq!(answered(&mut state), [], "{case}");
+            finish(&mut state, "y", second);
+
+            let is_lost = [first, second].contains(&End::Deleted);
+            let outcome = match (sender, first, second) {
+                ("a", End::Deleted, End::Deleted) => Rejected,
+                _ if is_lost => Failed,
+                _ => Accepted,
+            };
+            assert_eq!(answered(&mut state).last(), Some(&outcome), "{case}");
+            assert_eq!(is_skipped(&state), is_lost, "{case}");
+            let day = report(&state);
+            let losses = day.exceptions.iter().filter(|one| one.kind == ExceptionKind::Deleted).count();
+            assert_eq!(losses, usize::from(is_lost), "{case}: {day:?}");
+            assert!(day.balances() && !day.has_open() && !day.has_repetitions(), "{case}: {day:?}");
+            reloaded(&state);
+        }
+    }
+}
+
+#[test]
+fn an_archive_counts_once_if_all_its_parts_share_one_end() {
+    for (sender, end, counts) in [("a", End::Deleted, ENDED), ("b", End::Downloaded, DELIVERED)] {
+        let (mut state, id) = unpacked(sender);
+        ended(&mut state, id, WorkEnd::Done);
+        PARTS.iter().for_each(|(part, _)| finish(&mut state, part, end));
+        assert_eq!(reported(&state), counts);
+    }
+}
+
+#[test]
+fn a_part_that_was_stranded_during_a_hold_stays_lost_when_the_other_is_paid() {
+    let (mut state, id) = unpacked("a");
+    holds(&mut state, id, "large");
+    assert_eq!(answered(&mut state), [Held]);
+    apply(&mut state, [relocate("a", "out/x", "drafts/x")]);
+    assert!(release(&mut state, id, 0));
+    ended(&mut state, id, WorkEnd::Done);
+    finish(&mut state, "y", End::Paid);
+    assert_eq!(answered(&mut state), [Failed]);
+    let mut state = crate::snapshots::golden_state("snapshot-v41-lost-part.bin", &state);
+    assert!(state.undelivered(upload(&state)).unwrap().reason.starts_with("a part of the file"));
+
+    apply(&mut state, [relocate("a", "drafts/x", "out/x")]);
+    run_with(&mut state, "out/x");
+    assert!(!is_skipped(&state));
+}
+
+#[test]
+fn a_part_that_leaves_the_share_during_a_hold_is_not_answered_by_the_others_download() {
+    let (mut state, id) = unpacked("b");
+    holds(&mut state, id, "large");
+    assert_eq!(answered(&mut state), [Held]);
+    apply(&mut state, [relocate("b", "payments/x", "drafts/x")]);
+    assert!(release(&mut state, id, 0));
+    ended(&mut state, id, WorkEnd::Done);
+    finish(&mut state, "y", End::Downloaded);
+    assert_eq!((answered(&mut state), is_skipped(&state), report(&state).has_open()), (vec![Failed], true, false));
+}
