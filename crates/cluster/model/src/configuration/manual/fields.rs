@@ -189,6 +189,7 @@ impl Fields {
                 "folders" => {
                     for folder in serde_json::from_value::<Vec<crate::DeclaredFolder>>(value).unwrap_or_default() {
                         self.entries(name, super::rights::entries_of(&folder));
+                        self.entries(super::rights::FOLDER_PATHS, [&folder.path]);
                     }
                 }
                 _ => self.declared(name, setting.access().rule, &value),

@@ -15,11 +15,13 @@ use crate::state::State;
 
 const RIGHTS: &str = "rights";
 const FOLDERS: &str = "folders";
+/// The paths of the declared folders. The entries of `folders` are digests, which cannot tell what a removal has closed.
+pub(super) const FOLDER_PATHS: &str = "folders.entries";
 const GROUPS: &str = "groups";
 
 /// Whether the field decides nothing but rights on folders.
 pub(super) fn holds_rights(field: &str) -> bool {
-    matches!(field, RIGHTS | FOLDERS)
+    matches!(field, RIGHTS | FOLDERS | FOLDER_PATHS)
 }
 
 fn entry_of(path: &str, right: Right) -> String {
@@ -50,7 +52,7 @@ impl Layer {
         Some(Self { rules: own.rights().to_vec(), folders, groups: own.groups().to_vec() })
     }
 
-    /// The record has only digests of declared folders, so it can restore only those among `paths`.
+    /// Restores only the declared folders among `paths`.
     fn undo(&mut self, change: &ManualChange, paths: &BTreeSet<FilePath>) {
         match change.field.as_str() {
             RIGHTS => self.rules = serde_json::from_value(change.former.clone()).unwrap_or_default(),
@@ -187,9 +189,9 @@ impl PlannedRights {
             && ![&self.current, &self.before_item].iter().any(|rights| rights.allows(right, path))
     }
 
-    /// A file has seen a restriction if it keeps that rule, and only adds a new one below it.
+    /// A file has seen a restriction if it keeps that rule, and only adds a new one below it that covers no removed rule.
     fn builds_on_restriction(&self, former: &RightsInForce, path: &str) -> bool {
-        let is_new = |added: &FolderRights| former.rules().iter().all(|rule| rule.folder != added.folder);
+        let is_new = |added: &FolderRights| former.nearest_rule(path).is_none_or(|rule| !added.covers(&rule.folder));
         self.current.nearest_rule(path).is_some_and(|rule| self.wanted.rules().contains(rule))
             && self.wanted.nearest_rule(path).is_some_and(is_new)
     }
@@ -211,11 +213,20 @@ pub(super) struct ReturnedRight<'a> {
 }
 
 /// The changes by hand that bear on the subject's rights, newest first, with those of one command together.
-fn history_of<'a>(state: &'a State, subject: &ConfigurationItem) -> Vec<(ConfigurationItem, Vec<&'a ManualChange>)> {
+fn history_of<'a>(
+    state: &'a State,
+    subject: &ConfigurationItem,
+    with_groups: bool,
+) -> Vec<(ConfigurationItem, Vec<&'a ManualChange>)> {
+    let counts = |change: &&ManualChange| match change.field.as_str() {
+        RIGHTS | FOLDERS => true,
+        GROUPS | GROUP_ORDER => with_groups,
+        _ => false,
+    };
     let mut commands: Vec<(ConfigurationItem, Vec<&ManualChange>)> = Vec::new();
     for source in Layers::of(state).sources(subject) {
         let changes = state.configuration.changes_by_hand(&source).iter().rev();
-        for change in changes.filter(|one| matches!(one.field.as_str(), RIGHTS | FOLDERS | GROUPS | GROUP_ORDER)) {
+        for change in changes.filter(counts) {
             let is_beside = |other: &&ManualChange| other.at_ms == change.at_ms && other.field != change.field;
             match commands.last_mut().filter(|(item, others)| *item == source && others.iter().all(is_beside)) {
                 Some((_, others)) => others.push(change),
@@ -227,12 +238,27 @@ fn history_of<'a>(state: &'a State, subject: &ConfigurationItem) -> Vec<(Configu
     commands
 }
 
-/// The paths at which a change by hand may have declared or removed a folder that matters to the plan.
+/// The paths at which a change by hand may have declared or removed a folder. Release 0.10 has not recorded them.
 fn declarable_paths(before: &State, subject: &ConfigurationItem, planned: &PlannedRights) -> BTreeSet<FilePath> {
-    let ruled = planned.folders().flat_map(|path| path.match_indices('/').map(|(at, _)| &path[..at]).chain([path]));
     let layers = Layers::of(before);
-    let declared = layers.sources(subject).into_iter().flat_map(|source| layers.get(&source).folders.into_keys());
-    ruled.filter_map(|path| FilePath::parse(path).ok()).chain(declared).collect()
+    let sources = layers.sources(subject);
+    let changes = sources.iter().flat_map(|source| before.configuration.changes_by_hand(source));
+    let removed = changes.filter(|change| change.field == FOLDER_PATHS).flat_map(|change| &change.left);
+    let named = planned.folders().chain(removed.map(String::as_str));
+    let declared = sources.iter().flat_map(|source| layers.get(source).folders.into_keys());
+    named.filter_map(|path| FilePath::parse(path).ok()).chain(declared).collect()
+}
+
+/// Whether the change of `item` takes the subject away from the groups that decide its rights. Otherwise a membership that was made by
+/// hand still holds, and only brings the group's new rights.
+fn reverses_membership(before: &State, after: &State, item: &ConfigurationItem, subject: &ConfigurationItem) -> bool {
+    let [before, after] = [before, after].map(Layers::of);
+    if item == subject {
+        return before.get(subject).groups != after.get(subject).groups;
+    }
+    let source_of_rules =
+        |layers: &Layers<'_>| layers.sources(subject).into_iter().find(|one| !layers.get(one).rules.is_empty());
+    source_of_rules(&before).is_some_and(|former| former != *item) && source_of_rules(&after).as_ref() == Some(item)
 }
 
 fn returned_to<'a>(
@@ -241,7 +267,7 @@ fn returned_to<'a>(
     item: &ConfigurationItem,
     subject: ConfigurationItem,
 ) -> Option<ReturnedRight<'a>> {
-    let history = history_of(before, &subject);
+    let history = history_of(before, &subject, reverses_membership(before, after, item, &subject));
     if history.is_empty() || Layer::of(after, &subject).is_none() {
         return None;
     }

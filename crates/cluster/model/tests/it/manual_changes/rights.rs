@@ -6,10 +6,7 @@ use super::*;
 
 #[test]
 fn only_the_opening_of_a_folder_that_was_declared_by_hand_is_an_emergency() {
-    let declaring = |folders: &[(&str, &str)]| {
-        let rows = folders.iter().map(|(path, way)| json!({"path": path, "direction": way, "title": "", "names": []}));
-        setting(json!({"folders": rows.collect::<Vec<_>>()}))
-    };
+    let declaring = |folders: &[(&str, &str)]| setting(declaring(folders));
     for (added, plan, is_emergency) in [
         (("x", "collect"), [("in", "send"), ("x", "both")], true),
         (("x", "collect"), [("in", "both"), ("x", "collect")], false),
@@ -153,4 +150,32 @@ fn a_staged_file_does_not_reopen_a_folder_that_its_group_closes_meanwhile() {
     by_hand(&mut state, &group(declared("collect")));
     let refusal = state.apply(&commit).unwrap_err().to_string();
     assert!(refusal.contains("was changed by hand after the file was compared"), "{refusal}");
+}
+
+fn declaring(folders: &[(&str, &str)]) -> Value {
+    let rows = folders.iter().map(|(path, way)| json!({"path": path, "direction": way, "title": "", "names": []}));
+    json!({"folders": rows.collect::<Vec<_>>()})
+}
+
+fn only_listing() -> Value {
+    json!({"rights": [{"folder": "", "rights": ["list"]}]})
+}
+
+#[test]
+fn a_file_may_widen_a_group_that_a_member_has_joined_by_hand() {
+    let mut state = upgraded();
+    by_file(&mut state, &[group(only_listing()), group(declaring(&[("x", "collect")]))]);
+    by_hand(&mut state, &setting(json!({"groups": ["g"]})));
+    assert!(!stops(&state, &group(declaring(&[("x", "both")]))));
+    assert!(stops(&state, &setting(json!({"groups": []}))));
+}
+
+#[test]
+fn a_removed_folder_is_not_reopened_through_its_parent() {
+    let mut state = upgraded();
+    by_file(&mut state, &[setting(only_listing()), setting(declaring(&[("x/s", "both")]))]);
+    by_hand(&mut state, &setting(declaring(&[])));
+    assert!(stops(&state, &setting(declaring(&[("x", "both")]))));
+    assert!(stops(&state, &setting(json!({"rights": []}))));
+    assert!(!stops(&state, &setting(declaring(&[("y", "both")]))));
 }
