@@ -106,6 +106,15 @@ impl<'a> CsvRows<'a> {
         Ok(found.is_none().then_some(ReadError::File { position, problem: ReadProblem::UnclearDelimiter }))
     }
 
+    /// The commas of a header are no decimal separators.
+    fn accept_commas_in_header(&mut self) -> Result<(), ReadError> {
+        let line = self.text.peek()?.split(|byte| is_break(*byte)).next().unwrap_or_default();
+        if !self.is_delimiter_given && line.contains(&b',') && delimiter_of(line, false) == Some(b',') {
+            self.delimiter = b',';
+        }
+        Ok(())
+    }
+
     /// A title has no delimiter. Without that of the next line, a count could not tell the title from an entry.
     fn choose_delimiter_below_title(&mut self) -> Result<(), ReadError> {
         let mut lines = self.text.peek()?.split(|byte| is_break(*byte)).filter(|line| !line.is_empty());
@@ -122,6 +131,7 @@ impl<'a> CsvRows<'a> {
         let mut closest: Option<(usize, ReadError)> = None;
         loop {
             let unclear = self.choose_delimiter()?;
+            self.accept_commas_in_header()?;
             let mut row = Row::empty();
             self.read_row(&mut row)?;
             let texts = texts_of(&row);

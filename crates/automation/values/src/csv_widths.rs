@@ -53,12 +53,16 @@ fn later_groups<'a>(fields: &'a [Cow<'a, str>]) -> Option<&'a [Cow<'a, str>]> {
     has_digits(first.trim_start_matches(['-', '+']), 1..=3).then_some(&rest[..=last])
 }
 
-/// The field that continues the first one, if the two read like `2.000,75`.
-fn later_decimals<'a>(fields: &'a [Cow<'a, str>]) -> Option<&'a [Cow<'a, str>]> {
-    let [units, decimals, ..] = fields else { return None };
-    let units = units.trim_start_matches(['-', '+']).replace(['.', '\'', ' ', '\u{a0}', '\u{202f}'], "");
-    let is_amount = has_digits(&units, 1..=usize::MAX) && has_digits(decimals.trim_end_matches(['-', '+']), 1..=3);
-    is_amount.then_some(&fields[1..2])
+/// Whether the text is a whole number, with or without the marks of groups that need no quotes.
+fn is_whole_number(text: &str) -> bool {
+    let mut groups = text.trim_start_matches(['-', '+']).split(['.', '\'', ' ', '\u{a0}', '\u{202f}']);
+    groups.next().is_some_and(|first| has_digits(first, 1..=usize::MAX)) && groups.all(|group| has_digits(group, 3..=3))
+}
+
+/// Whether the first two fields read like `2.000,75`. No amount is written with a single zero as its decimals.
+fn has_later_decimals(fields: &[Cow<'_, str>]) -> bool {
+    let [units, decimals, ..] = fields else { return false };
+    is_whole_number(units) && has_digits(decimals.trim_end_matches(['-', '+']), 1..=2) && decimals != "0"
 }
 
 /// Whether only one of the row's first columns begins with a space, as in `Smith, John`.
@@ -80,16 +84,15 @@ impl WidthSearch {
         let texts = texts_of(row);
         self.columns_min = Some(self.columns_min.map_or(texts.len(), |least| least.min(texts.len())));
 
-        let later_pieces = if row.has_decimal_comma { later_decimals } else { later_groups };
-        let padded_digits = if row.has_decimal_comma { 2 } else { 3 };
-        match texts.get(column..).filter(|_| may_be_cut(row, column)).and_then(later_pieces) {
-            Some(groups) => {
-                let first = *self.split.get_or_insert(row.position);
-                if groups.iter().any(|group| group.len() >= padded_digits && group.starts_with('0')) {
-                    self.evident.get_or_insert((first, ReadProblem::SplitAmount));
-                }
+        let fields = texts.get(column..).filter(|_| may_be_cut(row, column)).unwrap_or_default();
+        let groups = later_groups(fields);
+        if groups.is_some() || (row.has_decimal_comma && has_later_decimals(fields)) {
+            let first = *self.split.get_or_insert(row.position);
+            if groups.into_iter().flatten().any(|group| group.len() > 2 && group.starts_with('0')) {
+                self.evident.get_or_insert((first, ReadProblem::SplitAmount));
             }
-            None => self.has_second_figure |= texts.get(column + 1).is_some_and(|text| is_figure(text)),
+        } else {
+            self.has_second_figure |= texts.get(column + 1).is_some_and(|text| is_figure(text));
         }
         let mut shifts = 1..texts.len().saturating_sub(column);
         keep_wider(&mut self.suspect, row, shifts.find(|shift| is_figure(&texts[column + shift])));
@@ -124,10 +127,9 @@ impl WidthSearch {
         let shift = shifts.find(|shift| is_chosen_after(*shift) && has_amount(*shift));
         keep_wider(&mut self.suspect, row, shift);
         let pieces = shift.filter(|_| may_be_cut(row, column)).and_then(|shift| texts.get(column..=column + shift));
-        let is_whole = |text: &Cow<'_, str>| has_digits(text.trim_start_matches(['-', '+']), 1..=usize::MAX);
         if pieces
             .and_then(<[_]>::split_last)
-            .is_some_and(|(last, others)| is_figure(last) && others.iter().all(is_whole))
+            .is_some_and(|(last, others)| is_figure(last) && others.iter().all(|text| is_whole_number(text)))
         {
             self.evident.get_or_insert((row.position, ReadProblem::SplitAmount));
         }
@@ -141,7 +143,10 @@ impl WidthSearch {
         let wider = self.suspect.filter(is_wider).map(|row| (row.position, ReadProblem::WiderEntry));
         // If all entries are split alike, none is wider.
         let split = self.split.filter(|_| !self.has_second_figure).map(|position| (position, ReadProblem::SplitAmount));
-        let Some((position, problem)) = wider.or(self.evident.clone()).or(split) else { return Ok(()) };
+        let Some((position, problem)) = wider.or(self.evident.clone()).or(split) else {
+            self.split.into_iter().for_each(|position| remarks.add(RowRemark::PossiblySplit, position));
+            return Ok(());
+        };
         if !remarks.is_lenient {
             return Err(ReadError::File { position, problem });
         }

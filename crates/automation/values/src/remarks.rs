@@ -13,6 +13,7 @@ pub(crate) enum RowRemark {
     PossibleBalance,
     PossiblyJoined,
     PossiblyShifted,
+    PossiblySplit,
     PossibleTitle,
     OtherCurrency,
 }
@@ -57,6 +58,7 @@ impl RowRemarks {
                 RowRemark::PossiblyShifted => {
                     "has more columns than the header or other entries, so its fields may be shifted"
                 }
+                RowRemark::PossiblySplit => "the amount and the next field were read as two numbers, but may be one",
                 RowRemark::PossibleTitle => "counted from here, with any titles",
                 RowRemark::OtherCurrency => "mentions another currency, and the sum converts no amounts",
             };

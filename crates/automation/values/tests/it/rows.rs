@@ -176,13 +176,18 @@ fn a_row_that_is_no_wider_than_others_fails_if_its_fields_show_a_shift() {
 
 #[test]
 fn an_unquoted_decimal_comma_fails_although_the_row_is_no_wider() {
-    let settings = "comma";
-    for rows in ["Ann,\"10,50\",rent\nBob,2000,75\n", "Bob,2.000,5\n", "Ann,10,4711\nBob,-7,05\n"] {
-        let file = format!("sep=,\na,b,c\n{rows}");
-        let error = crate::reading(CSV, settings, "a=sum(b)").read(&mut file.as_bytes()).unwrap_err().to_string();
+    for (values, rows) in [
+        ("a=sum(b)", "Ann,\"10,50\",rent\nBob,2000,75\n"),
+        ("a=sum(b)", "Bob,2.000,5\n"),
+        ("a=sum(b)", "Ann,10,rent\nBob,5,250.00\n"),
+        ("a=sum(b[c=EUR])", "Ann,\"10,50\",EUR,rent\nBob,1.250.000,00,EUR\n"),
+    ] {
+        let file = format!("a,b,c,d\n{rows}");
+        let error = crate::reading(CSV, "comma", values).read(&mut file.as_bytes()).unwrap_err().to_string();
         assert!(error.contains("unquoted comma"), "{file}: {error}");
     }
-    check(CSV, settings, "a=sum(b)", "sep=,\na,b,c\nAnn,\"10,50\",12\nBob,2000,75\n", "2010.50");
+    check(CSV, "comma", "a=sum(b)", "a,b,c\nAnn,\"10,50\",05\nBob,2000,05\n", "2010.50");
+    check(CSV, "comma", "a=sum(b)", "a,b,c\nAnn,1500,0\nBob,2000,978\n", "3500");
 }
 
 #[test]
