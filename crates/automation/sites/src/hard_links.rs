@@ -45,7 +45,16 @@ pub struct FileOwnership {
 
 /// Whether an access control list may overrule the entry's mode. Follows no link.
 pub fn has_acl(path: &Path) -> bool {
-    let answer = rustix::fs::lgetxattr(path, "system.posix_acl_access", &mut [0_u8; 1][..]);
+    has_attribute(path, "system.posix_acl_access")
+}
+
+/// Whether the folder gives an access control list to each new entry.
+pub fn has_default_acl(path: &Path) -> bool {
+    has_attribute(path, "system.posix_acl_default")
+}
+
+fn has_attribute(path: &Path, name: &str) -> bool {
+    let answer = rustix::fs::lgetxattr(path, name, &mut [0_u8; 1][..]);
     !matches!(answer, Err(Errno::NODATA | Errno::NOTSUP | Errno::NOENT))
 }
 

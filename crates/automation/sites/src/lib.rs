@@ -117,7 +117,7 @@ pub use error::{CommitError, SiteError};
 pub use flotilla_cipher::{BlobHash, HashAlgorithm};
 pub use ftps::fuzzing as ftps_fuzzing;
 pub use habits::Habits;
-pub use hard_links::{FileOwnership, OldUser, has_acl};
+pub use hard_links::{FileOwnership, OldUser, has_acl, has_default_acl};
 pub use kinds::SiteKind;
 pub use listing::{LeftOut, Listing, Presence};
 pub use names::{delivery_tag, readable};

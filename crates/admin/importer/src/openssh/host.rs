@@ -23,6 +23,8 @@ pub struct HostEntry {
     pub group: u32,
     pub mode: u32,
     pub has_acl: bool,
+    /// The folder gives an access control list to each new entry.
+    pub has_default_acl: bool,
 }
 
 /// Paths are absolute paths on the old host, without `..` or a link among their folders. The root is the empty text.

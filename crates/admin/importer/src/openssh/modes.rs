@@ -69,6 +69,7 @@ struct ModeSurvey<'a> {
     unreadable: Vec<String>,
     /// The entries because of which a folder gets fewer rights than its own mode gives.
     narrowing: Vec<String>,
+    with_default_acl: Vec<String>,
 }
 
 impl ModeSurvey<'_> {
@@ -126,6 +127,7 @@ impl ModeSurvey<'_> {
             self.unreadable.push(path.to_owned());
             Vec::new()
         };
+        self.with_default_acl.extend(folder.has_default_acl.then(|| path.to_owned()));
         let rights = self.rights_in(path, folder, &children);
         let name = path[self.top.len()..].trim_start_matches('/');
         if rights != inherited {
@@ -159,6 +161,7 @@ pub(super) fn add_rights(
         fixed: Vec::new(),
         unreadable: Vec::new(),
         narrowing: Vec::new(),
+        with_default_acl: Vec::new(),
     };
     // This rule stays if the real ones cannot be written, so that enabling the account opens nothing.
     let closed = json!([{"folder": "", "rights": []}]);
@@ -180,6 +183,12 @@ pub(super) fn add_rights(
         partner.block(&format!(
             "modes or access control lists may keep the user from {}: exclude that from `file import`, and check the rights",
             listed(&survey.unreadable)
+        ));
+    }
+    if !survey.with_default_acl.is_empty() {
+        partner.block(&format!(
+            "new files in {} get an access control list that a site cannot see: check that it lets the user read them",
+            listed(&survey.with_default_acl)
         ));
     }
     if !survey.narrowing.is_empty() {

@@ -170,7 +170,6 @@ async fn import(
     if arguments.checksum {
         work.unproven.append(&mut work.unchanged);
     }
-    result.is_from_site = arguments.site.is_some();
     result.has_trusted_site = arguments.site.is_some() && !work.unchanged.is_empty();
     contents::compare_unproven(copier, &open.account, &tree, &stored, &mut work).await?;
     result.note(&tree, &work);

@@ -23,8 +23,6 @@ pub(super) struct AccountImport {
     /// Some files count as unchanged only by the size and the time that a site reports.
     #[serde(skip)]
     pub(super) has_trusted_site: bool,
-    #[serde(skip)]
-    pub(super) is_from_site: bool,
     pub(super) removed: u64,
     excluded: u64,
     /// Files that a schedule with `passes_on` brings.
@@ -116,7 +114,8 @@ fn listed(entries: Vec<(&String, &str)>) -> impl Iterator<Item = String> {
 pub(super) fn in_words(results: &[AccountImport]) -> String {
     let hint = "\"unchanged\" rests on sizes and times at the site; --checksum also compares the contents";
     let hint = results.iter().any(|result| result.has_trusted_site).then(|| hint.to_owned());
-    let access = "a site may hide access control lists: remove files that the old server kept from a partner";
-    let access = results.iter().any(|result| result.is_from_site && result.copied > 0).then(|| access.to_owned());
+    let access =
+        "sites, mounts and copies may hide access control lists: remove files that the old server kept from a partner";
+    let access = results.iter().any(|result| result.copied > 0).then(|| access.to_owned());
     results.iter().flat_map(AccountImport::lines).chain(access).chain(hint).collect::<Vec<_>>().join("\n")
 }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use flotilla_importer::openssh::{HostEntry, HostEntryKind, HostFiles, read_host_file};
-use flotilla_sites::has_acl;
+use flotilla_sites::{has_acl, has_default_acl};
 use rustix::fs::{Mode, OFlags};
 
 use crate::exit::{USAGE, coded};
@@ -80,6 +80,7 @@ impl HostFiles for HostFolder {
             group: found.gid(),
             mode: found.mode(),
             has_acl: has_acl(&path),
+            has_default_acl: found.is_dir() && has_default_acl(&path),
         }))
     }
 

@@ -38,7 +38,14 @@ impl HostFiles for Host {
         };
         let usual = (if path.starts_with("/home/ann") { 1000 } else { 0 }, 0o755);
         let (owner, mode) = self.modes.get(path).copied().unwrap_or(usual);
-        Ok(Some(HostEntry { kind, owner, group: 900, mode, has_acl: path.ends_with(".acl") }))
+        Ok(Some(HostEntry {
+            kind,
+            owner,
+            group: 900,
+            mode,
+            has_acl: path.ends_with(".acl"),
+            has_default_acl: path.ends_with(".default"),
+        }))
     }
 
     fn read(&self, path: &str) -> io::Result<String> {

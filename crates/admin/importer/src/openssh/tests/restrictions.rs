@@ -76,6 +76,7 @@ fn modes_become_rights() {
         assert_blocked(&host().with_mode(closed, 998, 0o700), config, closed);
     }
     assert_blocked(&host().with("/srv/ann/a.acl", ""), config, "a.acl");
+    assert_blocked(&host().with("/srv/ann/out.default/a", ""), config, "new files in /srv/ann/out.default");
 }
 
 #[test]
