@@ -1,6 +1,6 @@
 //! A member's checked file that the owner of a shared folder downloads and clears away, instead of leaving it to a run.
 
-use super::parts::{PartFate, is_in_run, note_lost_part, settle_part};
+use super::parts::{PartFate, is_in_run, note_lost_part, note_moved_part, settle_part};
 use super::verdicts::mark_if_uncollected;
 use super::{awaits_owner, has_entered_share, has_gone_beyond_shares};
 use crate::expectations::ResumedDownloads;
@@ -119,6 +119,7 @@ pub(crate) fn follow_download(state: &mut State, download: &Activity) {
 
 /// Follows a partner's rename of a file, or of its folder.
 pub(crate) fn note_filing(state: &mut State, account: &AccountName, from: &FilePath, to: &FilePath, file: &FileRecord) {
+    note_moved_part(state, account, from, to, file);
     if state.partners.groups().is_empty() || awaits_owner(state, account, to, file.transfer) {
         return;
     }

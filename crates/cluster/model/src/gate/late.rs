@@ -221,6 +221,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
         repeated_parts,
         shared_by_sender,
         parts,
+        awaited_names,
         // The other site may have delivered the file in the same event.
         failed_sends: _,
     } = late;
@@ -236,6 +237,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
     own.families.extend(families);
     own.lookalikes.extend(lookalikes);
     own.shared_by_sender.extend(shared_by_sender);
+    own.awaited_names = awaited_names.into_iter().chain(own.awaited_names).collect();
     for (contents, fate) in parts {
         own.parts.entry(contents).and_modify(|own| *own = fate.max(*own)).or_insert(fate);
     }

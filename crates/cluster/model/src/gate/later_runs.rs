@@ -28,7 +28,7 @@ pub(crate) fn has_gone_beyond_shares(state: &State, file: TransferId) -> bool {
 pub(crate) fn awaits_owner(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
     if is_shared(file)
         || !state.formats().has(Feature::BalancedDays)
-        || has_gone_beyond_shares(state, file)
+        || (has_gone_beyond_shares(state, file) && !super::has_waiting_part(state, file))
         || crate::parameters::temporary_names(state).contain(path.file_name())
     {
         return false;

@@ -18,7 +18,7 @@
 //! | `shared_uploads` | guarded uploads that are delivered by becoming readable |
 //! | `shares` | twins that other accounts may have downloaded |
 //! | `later_runs` | files that await a schedule which shares them, or their shared folder's owner |
-//! | `parts` | the parts of an archive that such runs, or downloads, take one by one |
+//! | `parts`, `part_runs` | the parts of an archive that such runs, or downloads, take one by one |
 //! | `lost_originals` | originals that `afterwards` must deliver although their names are gone |
 //! | `places` | paths at sites: the latest version, and the trigger that must follow |
 //! | `consent` | the effects of a release and of a rejection |
@@ -54,6 +54,7 @@ mod lost_originals;
 mod lost_periods;
 mod objection;
 mod old_fetches;
+mod part_runs;
 mod parts;
 mod passage;
 mod places;
@@ -107,7 +108,8 @@ pub(crate) use lost_periods::{
     may_doubt_run, note_abandoned_run, note_late_twin, note_refetched_file, note_run_by_name,
 };
 pub(crate) use old_fetches::{may_repeat_old_fetch, note_old_fetch, note_uncertain_download};
-pub(crate) use parts::{has_waiting_part, note_clean_up, note_selected_parts};
+pub(crate) use part_runs::follow_parts;
+pub(crate) use parts::{has_waiting_part, note_selected_parts};
 pub(crate) use places::note_places;
 pub(crate) use refusals::has_failed_to_send;
 pub(crate) use sender_entries::SenderEntry;

@@ -11,6 +11,7 @@ use crate::files::FileRecord;
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::EventRecord;
+use crate::reconciliation::PartNews;
 use crate::routes::passing_steps;
 use crate::runs::{self, WorkFile};
 use crate::state::State;
@@ -67,6 +68,15 @@ pub(super) fn has_parts(state: &State, file: TransferId) -> bool {
         && state.formats().has(Feature::BalancedDays)
 }
 
+fn follows_archive(state: &State, file: TransferId) -> bool {
+    state.gate.follows_parts(file) && !state.gate.is_in_one_piece(file)
+}
+
+/// Whether a run of the account, or of the owner of its shared folder, is set up to take the file under this name.
+pub(super) fn is_awaited_by_owner(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
+    is_awaited_at(state, account, path, file) || awaits_owner(state, account, path, file)
+}
+
 /// Whether a part still lies in a folder, and waits for its run.
 pub(crate) fn has_waiting_part(state: &State, file: TransferId) -> bool {
     let mut parts = state.gate.parts_of(file);
@@ -99,7 +109,7 @@ fn update_mark(state: &mut State, file: TransferId) {
             transfers::change_mark(state, file, MarkChange::Set(mark));
         }
         None if present == Some(Undelivered::PartGone) => {
-            reconciliation::note_download_by_owner(state, file);
+            reconciliation::note_part(state, file, PartNews::Found);
             transfers::change_mark(state, file, MarkChange::Replace { from: present, to: None });
         }
         _ => {}
@@ -115,11 +125,14 @@ pub(super) fn settle_part(state: &mut State, owner: &AccountName, file: Transfer
         return;
     }
     match state.gate.mark_for_parts(file) {
-        Some(Undelivered::PartGone) => return reconciliation::note_partial_collection(state, file),
+        Some(Undelivered::PartGone) => return reconciliation::note_last_part(state, file),
         Some(_) => return,
         None => {}
     }
     reconciliation::note_download_by_owner(state, file);
+    if !state.gate.is_in_one_piece(file) {
+        reconciliation::note_last_part(state, file);
+    }
     outcomes::note_download_by_owner(state, owner, file);
     if state.transfer(file).is_some_and(|row| row.mark() == Some(&Undelivered::Gone)) {
         transfers::change_mark(state, file, MarkChange::Replace { from: Some(Undelivered::Gone), to: None });
@@ -147,13 +160,15 @@ pub(super) fn note_parts(state: &mut State, event: &EventRecord, stranded: &BTre
         };
         (is_awaited && !has_left).then_some((one.file.blob, fate))
     };
-    let parts: Vec<_> = files.iter().filter_map(fate_of).collect();
+    let parts: BTreeMap<_, _> = files.iter().filter_map(fate_of).collect();
     if parts.is_empty() {
         return false;
     }
     state.gate.change_standing(file, |row| {
         // A resubmission makes new parts.
         let known = std::mem::take(&mut row.parts);
+        let names = files.iter().map(|one| (one.file.blob, (one.account.clone(), one.file.path.clone())));
+        row.awaited_names = names.filter(|(blob, _)| parts.contains_key(blob)).collect();
         row.parts.extend(parts.into_iter().map(|(blob, fate)| (blob, known.get(&blob).copied().unwrap_or(fate))));
     });
     if state.gate.mark_for_parts(file).is_some() {
@@ -174,22 +189,23 @@ pub(crate) fn note_selected_parts(state: &mut State, event: &EventRecord, step: 
     for file in BTreeSet::from_iter(parts.iter().map(|(file, _)| *file)) {
         let own = parts.iter().filter(|(other, _)| *other == file);
         state.gate.change_standing(file, |row| row.parts.extend(own.map(|(_, blob)| (*blob, PartFate::Selected))));
-        if state.gate.mark_for_parts(file).is_some() {
-            update_mark(state, file);
-        }
+        update_mark(state, file);
     }
 }
 
 /// Follows the loss of a name. Returns whether the contents have a fate that decides its effect.
 pub(super) fn note_lost_part(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
     let fate = match state.gate.fate_of(file.transfer, file.blob) {
-        None | Some(PartFate::Selected) => return false,
+        // No run awaits this entry of the archive.
+        None => {
+            return follows_archive(state, file.transfer) && !is_awaited_by_owner(state, account, path, file.transfer);
+        }
+        Some(PartFate::Selected) => return has_gone_beyond_shares(state, file.transfer),
         Some(fate) => fate,
     };
     let owner = state.owner_of(account, path.as_str());
-    let was_needed = is_awaited_at(state, account, path, file.transfer)
-        || awaits_owner(state, account, path, file.transfer)
-        || reconciliation::has_one_reference(state, file.blob);
+    let was_needed =
+        is_awaited_by_owner(state, account, path, file.transfer) || reconciliation::has_one_reference(state, file.blob);
     let is_selected = [account, &owner].into_iter().any(|one| is_in_run(state, one, file.blob));
     if was_needed && !is_selected && !state.gate.is_refused(file.transfer) {
         match fate {
@@ -201,36 +217,24 @@ pub(super) fn note_lost_part(state: &mut State, account: &AccountName, path: &Fi
     !state.gate.is_refused(file.transfer)
 }
 
-/// Settles the parts that a completed run has only cleared away.
-pub(crate) fn note_clean_up(state: &mut State, event: &EventRecord) {
-    let steps = &event.route.steps;
-    if event.file().is_some() || event.route.has_guard() || passing_steps(steps).next().is_some() {
+/// Follows a rename. A sender may take a part in its own folder away from the schedule, until a later selection finds it again.
+pub(super) fn note_moved_part(
+    state: &mut State,
+    account: &AccountName,
+    from: &FilePath,
+    to: &FilePath,
+    file: &FileRecord,
+) {
+    if state.gate.fate_of(file.transfer, file.blob) != Some(PartFate::Awaited) {
         return;
     }
-    let is_open = |(_, fate): &(BlobId, PartFate)| matches!(fate, PartFate::Awaited | PartFate::Downloaded);
-    let mut open = Vec::new();
-    for file in transfers::transfers_of_run(state, event) {
-        open.extend(state.gate.parts_of(file).filter(is_open).map(|(blob, fate)| (file, blob, fate)));
-    }
-    if open.is_empty() {
-        return;
-    }
-
-    let account = &event.account;
-    let mut names: BTreeMap<BlobId, Vec<FilePath>> = BTreeMap::new();
-    let originals = state.runs.originals(event).into_iter().map(|one| (one.blob, one.path));
-    let results = state.runs.work_files(event).into_iter().map(|one| (one.file.blob, one.file.path));
-    for (blob, path) in originals.chain(results) {
-        let is_present = runs::is_in_folder(state, account, &path, blob);
-        names.entry(blob).or_default().extend(is_present.then_some(path));
-    }
-    let deletes = steps.iter().any(|step| step.kind() == "delete");
-    for (file, blob, fate) in open {
-        let Some(paths) = names.get(&blob) else { continue };
-        if fate == PartFate::Downloaded && !paths.iter().any(|path| awaits_owner(state, account, path, file)) {
-            settle_part(state, account, file, blob, PartFate::Taken);
-        } else if fate == PartFate::Awaited && deletes && paths.is_empty() {
-            settle_part(state, account, file, blob, PartFate::Lost);
-        }
+    if is_awaited_by_owner(state, account, to, file.transfer) {
+        let name = (account.clone(), to.clone());
+        state.gate.change_standing(file.transfer, |row| row.awaited_names.extend([(file.blob, name)]));
+    } else if !super::has_entered_share(state, file.transfer)
+        && state.share_around(account, to).is_none()
+        && is_awaited_at(state, account, from, file.transfer)
+    {
+        note_lost_part(state, account, from, file);
     }
 }

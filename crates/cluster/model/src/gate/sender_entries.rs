@@ -65,6 +65,7 @@ impl<'a> SenderEntry<'a> {
                 row.shared_by_sender.insert((self.digest(), self.file.blob));
                 row.add_contents([self.file.blob]);
                 row.parts.remove(&self.file.blob);
+                row.awaited_names.remove(&self.file.blob);
             });
         }
     }

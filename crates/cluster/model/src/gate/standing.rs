@@ -10,7 +10,7 @@ use super::objection::Objection;
 use crate::ids::{BlobId, EventId, TransferId};
 use crate::indexed_table::IndexedRow;
 use crate::named::is_default;
-use crate::names::AccountName;
+use crate::names::{AccountName, FilePath};
 use crate::queue::EventRecord;
 use crate::runs::WorkFile;
 use crate::state::State;
@@ -108,6 +108,9 @@ pub(super) struct Standing {
     pub(super) shared_by_sender: BTreeSet<(u64, BlobId)>,
     #[serde(skip_serializing_if = "is_default")]
     pub(super) parts: BTreeMap<BlobId, super::parts::PartFate>,
+    /// The names under which runs await parts. A change of the schedules can end such a wait.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) awaited_names: BTreeMap<BlobId, (AccountName, FilePath)>,
 }
 
 /// The last fields count only if one is set, so that stored snapshots keep their digests.
@@ -147,7 +150,7 @@ impl Hash for Standing {
             ("shared by sender", &self.shared_by_sender).hash(hasher);
         }
         if !self.parts.is_empty() {
-            ("parts", &self.parts).hash(hasher);
+            ("parts", &self.parts, &self.awaited_names).hash(hasher);
         }
     }
 }

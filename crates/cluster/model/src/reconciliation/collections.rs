@@ -5,6 +5,7 @@ use super::addressee::Addressee;
 use super::endings::{kind_of_abandonment, remaining_names};
 use super::fact::{Affected, ClosureKind, FactKind, Handover};
 use super::ledger::FileLedger;
+use super::obligation::Obligation;
 use super::recording::{is_recording, record};
 use super::shares::shared_copy;
 use crate::gate;
@@ -50,13 +51,18 @@ pub(crate) fn note_download_by_owner(state: &mut State, file: TransferId) {
     }
 }
 
-/// Ends the wait for the owner, who has taken all parts of the file that are not lost.
-pub(crate) fn note_partial_collection(state: &mut State, file: TransferId) {
-    if is_recording(state)
-        && state.transfer(file).is_some_and(|row| FileLedger::of(row.facts(), u64::MAX).awaits_mailbox())
-    {
-        record(state, vec![(vec![file], FactKind::Readable)]);
+/// Ends the waits of a file whose parts have all been taken or lost.
+pub(crate) fn note_last_part(state: &mut State, file: TransferId) {
+    let Some(row) = state.transfer(file).filter(|_| is_recording(state)) else { return };
+    let ledger = FileLedger::of(row.facts(), u64::MAX);
+    let is_collected = ledger.awaits_mailbox();
+    // The parts that a discarded run has sent still wait for the schedule to finish with them.
+    if !is_collected && !ledger.obligations.iter().any(Obligation::is_delivered) {
+        return;
     }
+    let rest = FactKind::ended(Affected::Waiting, ClosureKind::Void, "", Vec::new());
+    let facts = is_collected.then_some(FactKind::Readable).into_iter().chain([rest]);
+    record(state, facts.map(|fact| (vec![file], fact)).collect());
 }
 
 /// Call this before a lost file is marked. If its delivery to the shared folder is on record, the loss needs a delivery of its own.

@@ -1,58 +1,62 @@
 //! Deliveries on which both clusters have worked after a recovery. Their facts have the same ids, so that a ledger can take two attempts
 //! for one. The restore of late files knows better, and leaves a fact of its own.
 
-use std::collections::BTreeMap;
-
 use super::addressee::Addressee;
 use super::exception::ExceptionKind;
-use super::fact::{ClosureKind, Contest, ContestKind, Fact, FactKind};
+use super::fact::{ClosureKind, Contest, ContestKind, Fact, FactKind, Handover};
 use super::ledger::{FileLedger, ReceiverCopy};
 use super::obligation::{Discharge, Obligation};
-use crate::ids::EventId;
-use crate::transfers::Transfer;
+use super::recording::note_late_row;
+use crate::ids::{EventId, TransferId};
+use crate::state::State;
+use crate::transfers::{DeliveryId, Transfer};
 
-/// The last run that has sent a file to each destination.
-pub(crate) type Attempts = BTreeMap<Addressee, EventId>;
+/// Whether a person or a site has answered that a file of this step has not arrived.
+fn denies(fact: &Fact, attempt: DeliveryId) -> bool {
+    matches!(&fact.kind, FactKind::Denied(id) if id.event == attempt.event && id.step == attempt.step)
+}
 
 impl Transfer {
-    fn destinations_of(&self, is_meant: impl Fn(&ReceiverCopy<'_>) -> bool) -> Attempts {
-        let copies = FileLedger::of(self.facts(), u64::MAX).copies;
-        copies
-            .iter()
-            .filter(|copy| is_meant(copy))
-            .map(|copy| (copy.handover.destination.clone(), copy.handover.run))
-            .collect()
-    }
-
     /// The destinations that may have got the file after this time.
-    pub(crate) fn destinations_reached_after(&self, at_ms: u64) -> Attempts {
-        self.destinations_of(|copy| copy.at_ms > at_ms || copy.is_vouched)
+    pub(crate) fn destinations_reached_after(&self, at_ms: u64) -> Vec<Addressee> {
+        let copies = FileLedger::of(self.facts(), u64::MAX).copies;
+        let late = copies.iter().filter(|copy| copy.at_ms > at_ms || copy.is_vouched);
+        late.map(|copy| copy.handover.destination.clone()).collect()
     }
 
-    /// The destinations to which this cluster itself has sent the file since its recovery. The recovery's doubt about an inherited run,
-    /// and a person's confirmation of it, speak of the former cluster.
-    pub(crate) fn destinations_tried_since(&self, at_ms: u64, is_own_run: impl Fn(EventId) -> bool) -> Attempts {
-        let recent = || self.facts().iter().filter(|fact| fact.at_ms >= at_ms);
-        let is_ordered = |copy: &ReceiverCopy<'_>| {
-            recent().any(|fact| matches!(&fact.kind, FactKind::Denied(id) if id.event == copy.handover.id.event))
+    /// One contest for each destination to which this cluster itself has sent the file since its recovery. The recovery's doubt about an
+    /// inherited run, and a person's confirmation of it, speak of the former cluster.
+    pub(crate) fn attempts_since(
+        &self,
+        at_ms: u64,
+        kind: ContestKind,
+        is_own: impl Fn(EventId) -> bool,
+    ) -> Vec<Contest> {
+        let is_tried = |copy: &&ReceiverCopy<'_>| {
+            let id = copy.handover.id;
+            let is_ordered = self.facts().iter().any(|fact| fact.at_ms >= at_ms && denies(fact, id));
+            copy.at_ms >= at_ms && ((copy.is_certain && !copy.is_vouched) || is_own(id.event) || is_ordered)
         };
-        self.destinations_of(|copy| {
-            let is_sent = copy.is_certain && !copy.is_vouched;
-            copy.at_ms >= at_ms && (is_sent || is_own_run(copy.handover.id.event) || is_ordered(copy))
-        })
-    }
-
-    /// The facts get the time of the row's last one, so that they count in the period of the attempts.
-    pub(crate) fn note_contests(&mut self, kind: ContestKind, destinations: Attempts) {
-        let at_ms = self.last_fact_ms().unwrap_or(self.stored_ms);
-        for (destination, run) in destinations {
-            self.add_fact(&Fact {
-                at_ms,
-                by: None,
-                kind: FactKind::Contested(Box::new(Contest { kind, run, destination })),
-            });
+        let mut found: Vec<Contest> = Vec::new();
+        for copy in FileLedger::of(self.facts(), u64::MAX).copies.iter().rev().filter(is_tried) {
+            let Handover { run, id, destination, .. } = copy.handover;
+            if found.iter().all(|known| known.destination != *destination) {
+                found.push(Contest { kind, run: *run, id: *id, destination: destination.clone() });
+            }
         }
+        found
     }
+}
+
+/// The facts get the time of the row's last one, so that they count in the period of the attempts.
+pub(crate) fn note_contests(state: &mut State, file: TransferId, contests: &[Contest]) {
+    let Some(mut row) = state.transfers.get(&file).cloned() else { return };
+    let at_ms = row.last_fact_ms().unwrap_or(row.stored_ms);
+    for contest in contests {
+        row.add_fact(&Fact { at_ms, by: None, kind: FactKind::Contested(Box::new(contest.clone())) });
+    }
+    note_late_row(state, &row);
+    state.transfers.change(file, |stored| *stored = row);
 }
 
 impl Contest {
@@ -62,15 +66,15 @@ impl Contest {
         let mut there = ledger.obligations.iter().filter(|one| *one.destination == self.destination);
         let is_listed = match self.kind {
             ContestKind::Sent => {
-                there.clone().any(|one| one.is_repetition || one.is_doubted || one.opened_ms.is_none())
+                there.clone().filter_map(Obligation::exception_kind).any(|kind| kind <= ExceptionKind::OutcomeUnknown)
             }
-            ContestKind::Refused => ledger.obligations.iter().any(|one| {
+            ContestKind::Refused => there.clone().filter(|one| one.run() == Some(self.run)).any(|one| {
                 one.is_given_up()
                     || matches!(one.end, Some((_, Discharge::Ended(ClosureKind::Rejected | ClosureKind::Withdrawn, _))))
             }),
         };
         // A person has asked the receiver since, and it has nothing.
-        let is_denied = later.iter().any(|fact| matches!(&fact.kind, FactKind::Denied(id) if id.event == self.run));
+        let is_denied = later.iter().any(|fact| denies(fact, self.id));
         there.next_back().filter(|_| !is_listed && (!is_denied || self.kind == ContestKind::Refused))
     }
 

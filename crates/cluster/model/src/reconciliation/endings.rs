@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::addressee::Addressee;
 use super::collections::{is_left_to, note_collection};
-use super::fact::{Affected, ClosureKind, FactKind, WorkPhase};
+use super::fact::{Affected, ClosureKind, FactKind, PartNews, WorkPhase};
 use super::handovers::note_doubts;
 use super::plans::{LaterRuns, lack_of_route, present_transfers};
 use super::recording::{is_recording, record};
@@ -98,7 +98,13 @@ pub(crate) fn note_end(state: &mut State, event: &EventRecord, end: EventEnd, fa
     if !files.is_empty() && is_recording(state) {
         let facts = end_facts(state, event, &files, end, failure);
         record(state, facts);
+        let has_left_part =
+            |file: &TransferId| crate::gate::has_waiting_part(state, *file) && !state.gate.has_bar(*file);
+        let unfinished: Vec<_> = files.iter().copied().filter(has_left_part).collect();
         note_collection(state, event, files, end);
+        if event.file().is_none() && event.delivery().is_none() {
+            unfinished.into_iter().for_each(|file| note_part(state, file, PartNews::Left));
+        }
     }
 }
 
@@ -252,6 +258,12 @@ pub(crate) fn note_lost_selections(state: &mut State, run: EventId, files: Vec<T
     end(state, files, Affected::RunAndWaiting(run), ClosureKind::Deleted, DELETED);
 }
 
+pub(crate) fn note_part(state: &mut State, file: TransferId, news: PartNews) {
+    if is_recording(state) {
+        record(state, vec![(vec![file], FactKind::Part(news))]);
+    }
+}
+
 /// Records the marks that end a file's wait.
 pub(crate) fn note_mark(state: &mut State, file: TransferId, change: &MarkChange) {
     let files = vec![file];
@@ -259,9 +271,7 @@ pub(crate) fn note_mark(state: &mut State, file: TransferId, change: &MarkChange
         MarkChange::Set(Undelivered::Gone | Undelivered::GoneInDoubt) => {
             end(state, files, Affected::Waiting, ClosureKind::Deleted, DELETED);
         }
-        MarkChange::Set(Undelivered::PartGone) if is_recording(state) => {
-            record(state, vec![(files, FactKind::PartLost)])
-        }
+        MarkChange::Set(Undelivered::PartGone) => note_part(state, file, PartNews::Lost),
         MarkChange::Set(Undelivered::Replaced | Undelivered::ReplacedInDoubt) => {
             let reason = "the file was withdrawn in favour of a later copy";
             end(state, files, Affected::Waiting, ClosureKind::Withdrawn, reason);

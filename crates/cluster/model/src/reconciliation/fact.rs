@@ -59,18 +59,29 @@ pub(super) enum FactKind {
     LeftToOwner,
     /// The owner of a shared folder has downloaded all that seemed lost or still open.
     Downloaded,
-    /// A part of an archive has gone before a run took it.
-    PartLost,
+    Part(PartNews),
     Contested(Box<Contest>),
+}
+
+/// A change among the parts of an archive that later runs take one by one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) enum PartNews {
+    /// A part has gone before a run took it.
+    Lost,
+    /// All that was lost, be it a part or the whole file, has been selected or downloaded after all.
+    Found,
+    /// A run has ended, and has left a part for a later one.
+    Left,
 }
 
 /// A delivery on which both the old and the new cluster have worked.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(super) struct Contest {
+pub(crate) struct Contest {
     pub(super) kind: ContestKind,
-    /// The new cluster's run.
+    /// The new cluster's run, and its last attempt.
     pub(super) run: EventId,
-    pub(super) destination: Addressee,
+    pub(super) id: DeliveryId,
+    pub(crate) destination: Addressee,
 }
 
 /// What the old cluster has done with a file that the new cluster may have delivered.

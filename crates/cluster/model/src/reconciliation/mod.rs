@@ -45,17 +45,17 @@ mod values;
 pub use addressee::Addressee;
 pub use amount::Amount;
 pub(crate) use collections::{
-    is_left_to, note_download_by_owner, note_new_name, note_partial_collection, note_uncollected, uploader_of,
+    is_left_to, note_download_by_owner, note_last_part, note_new_name, note_uncollected, uploader_of,
 };
-pub(crate) use contests::Attempts;
+pub(crate) use contests::note_contests;
 pub(crate) use endings::{
     has_one_reference, note_end, note_last_reference, note_left_out, note_lost_name, note_lost_selections, note_mark,
-    note_run_state, note_takeover, note_unmet_condition,
+    note_part, note_run_state, note_takeover, note_unmet_condition,
 };
 pub use equation::{Equation, SumKey, Tally};
 pub use exception::{Exception, ExceptionKind};
 pub use fact::Decider;
-pub(crate) use fact::{ContestKind, Fact, Occasion};
+pub(crate) use fact::{Contest, ContestKind, Fact, Occasion, PartNews};
 pub use gaps::{RecordGap, RecordGapKind, gap_of_old_row, gaps_of_missing, old_stored_files, record_gaps};
 pub(crate) use handovers::{note_calls, note_denial, note_doubts, note_finished_files, note_links, note_publication};
 pub(crate) use hold_mails::note_hold_mail;

@@ -208,7 +208,7 @@ impl Transfer {
             | FactKind::TwinRefused(_)
             | FactKind::LeftToOwner
             | FactKind::Downloaded
-            | FactKind::PartLost
+            | FactKind::Part(_)
             | FactKind::Readable => changes_ledger(),
         }
     }

@@ -91,7 +91,7 @@ impl Transfer {
                 | FactKind::Readable
                 | FactKind::LeftToOwner
                 | FactKind::Downloaded
-                | FactKind::PartLost
+                | FactKind::Part(_)
                 | FactKind::Denied(_)
                 | FactKind::Split
                 | FactKind::Truncated { .. } => true,

@@ -210,6 +210,7 @@ fn take_late_effect(state: &mut State, origin: &LateOrigin, effect: &LateEffect)
         }
         LateEffect::Metadata(late) => late.restore(state)?,
         LateEffect::DoubtFiles(files) => super::late_runs::doubt_files(&mut state.recovery, files),
+        LateEffect::Contests { file, contests } => crate::reconciliation::note_contests(state, *file, contests),
         LateEffect::AccountForLostPeriod => account_for_lost_period(state, &origin.former),
         LateEffect::SuspendSchedules(account) => super::late_runs::hold_selections(state, account),
     }

@@ -46,7 +46,6 @@ pub(crate) fn finish_event_sparing(
         gate::note_readable_upload(state, &event);
         gate::note_unread_upload(state, &event);
         gate::note_stranded_upload(state, &event);
-        gate::note_clean_up(state, &event);
     } else if failure.is_some() {
         gate::note_checks(state, &event, state.runs.open_step(&event));
         gate::note_cancellation(state, &event);
@@ -57,6 +56,7 @@ pub(crate) fn finish_event_sparing(
     if matches!(end, EventEnd::Discarded | EventEnd::Expired) || failure.is_some() {
         gate::note_abandoned_run(state, &event);
     }
+    gate::follow_parts(state, &event, end);
     crate::reconciliation::note_end(state, &event, end, failure);
     gate::end_run(state, &event, end);
     crate::outcomes::note_end(state, &event, end, failure);

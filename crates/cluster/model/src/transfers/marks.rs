@@ -146,6 +146,9 @@ pub(crate) fn clear_marks_of_selected(state: &mut State, event: &EventRecord, st
             return_to_log(state, id);
         }
         if state.gate.mark_for_parts(id).is_none() {
+            if state.transfer(id).is_some_and(|row| row.mark() == Some(&Undelivered::Gone)) {
+                crate::reconciliation::note_part(state, id, crate::reconciliation::PartNews::Found);
+            }
             change_mark(state, id, MarkChange::Selected(event.id));
         }
     }

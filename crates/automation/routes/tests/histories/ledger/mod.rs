@@ -198,6 +198,7 @@ impl Ledger {
     /// The file must leave before the cut-off of the day on which its guard runs.
     pub(crate) fn note_guard(&mut self, file: FileNumber, now_ms: u64) {
         self.file_mut(file).is_judged = true;
+        self.file_mut(file).rival_cut_off_ms = None;
         self.file_mut(file).cut_off_ms = Some(now_ms - now_ms % (24 * HOUR_MS) + CUT_OFF_HOUR * HOUR_MS);
     }
 

@@ -21,18 +21,13 @@ impl<'a> FileLedger<'a> {
         }
     }
 
-    /// The owner's download may be recorded after the file's deletion.
-    pub(super) fn note_download(&mut self, fact: &Fact) {
-        for one in self
-            .obligations
-            .iter_mut()
-            .filter(|one| one.work.is_none() && !matches!(one.destination, Addressee::Site(_)))
-        {
+    /// The owner's download may be recorded after the file's deletion, and a sender may put back a file that it had moved away.
+    pub(super) fn forget_losses(&mut self) {
+        for one in self.obligations.iter_mut().filter(|one| one.work.is_none()) {
             if let Some((_, discharge @ Discharge::Ended(ClosureKind::Deleted, _))) = &mut one.end {
                 *discharge = Discharge::Ended(ClosureKind::Void, "");
             }
         }
-        self.note_readable(fact);
     }
 
     /// The loss counts beside the other parts, which stay open or delivered.
@@ -41,6 +36,13 @@ impl<'a> FileLedger<'a> {
         if self.position(is_deleted).is_none() {
             let end = Some((fact.at_ms, LOST_PART));
             self.obligations.push(Obligation { end, ..Obligation::new(&Addressee::Undecided, Some(fact.at_ms)) });
+        }
+    }
+
+    /// The part counts as a further file, because its destination may have got the others already.
+    pub(super) fn await_part(&mut self, fact: &Fact) {
+        if self.position(Obligation::is_open).is_none() {
+            self.obligations.push(Obligation::new(&Addressee::Undecided, Some(fact.at_ms)));
         }
     }
 

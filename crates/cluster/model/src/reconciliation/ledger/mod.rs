@@ -5,7 +5,7 @@ mod copies;
 mod mailbox;
 
 use super::addressee::Addressee;
-use super::fact::{Decider, DeliveryPlan, Fact, FactKind, Handover, Occasion, WorkPhase};
+use super::fact::{Decider, DeliveryPlan, Fact, FactKind, Handover, Occasion, PartNews, WorkPhase};
 use super::obligation::{Discharge, Obligation};
 use crate::ids::EventId;
 use crate::transfers::DeliveryId;
@@ -93,8 +93,13 @@ impl<'a> FileLedger<'a> {
             FactKind::SideFile(_) | FactKind::HoldMail(_) | FactKind::Contested(_) => {}
             FactKind::TwinRefused(refused) => self.forget_twin(refused),
             FactKind::Readable => self.note_readable(fact),
-            FactKind::Downloaded => self.note_download(fact),
-            FactKind::PartLost => self.note_lost_part(fact),
+            FactKind::Downloaded => {
+                self.forget_losses();
+                self.note_readable(fact);
+            }
+            FactKind::Part(PartNews::Lost) => self.note_lost_part(fact),
+            FactKind::Part(PartNews::Found) => self.forget_losses(),
+            FactKind::Part(PartNews::Left) => self.await_part(fact),
             FactKind::LeftToOwner => self.leave_to_owner(fact),
             FactKind::Split => self.is_split = true,
             FactKind::Truncated { .. } => {

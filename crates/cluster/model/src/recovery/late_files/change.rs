@@ -124,6 +124,11 @@ pub(crate) enum LateEffect {
     /// Makes each later run that selects one of these files wait for an operator.
     DoubtFiles(BTreeSet<crate::TransferId>),
     Metadata(super::metadata::LateMetadata),
+    /// Adds the deliveries on which both sites have worked to a row of the new site.
+    Contests {
+        file: crate::TransferId,
+        contests: Vec<crate::reconciliation::Contest>,
+    },
 }
 
 /// A row of the transfer log, with the AS2 messages that belong to it.
@@ -208,7 +213,9 @@ impl LateChanges {
 
     pub(crate) fn needs_balanced_days(&self) -> bool {
         let mut effects = self.0.iter().flat_map(|change| &change.effects);
-        effects.any(|effect| matches!(effect, LateEffect::Watch(_) | LateEffect::DoubtFiles(_)))
+        effects.any(|effect| {
+            matches!(effect, LateEffect::Watch(_) | LateEffect::DoubtFiles(_) | LateEffect::Contests { .. })
+        })
     }
 
     /// For the audit log.

@@ -1,51 +1,69 @@
 //! Keeps the conflicts that the report names in the rows of their transfers, so that a reconciliation lists them too.
 
-use super::change::{LateEffect, LateTransfer};
+use super::change::LateEffect;
 use super::new_site::Sites;
+use super::old_site::OldSiteState;
 use super::progress::LateDeliveryState;
 use super::tables::LateRemark;
 use crate::ids::TransferId;
-use crate::reconciliation::{Attempts, ContestKind};
+use crate::reconciliation::{Addressee, ContestKind};
+
+impl OldSiteState {
+    /// The destinations that may have got the file since the sites parted; `None` if the records cannot tell them.
+    fn late_destinations(&self, id: TransferId) -> Option<Vec<Addressee>> {
+        let mut reached = self.state.transfers.get(&id)?.destinations_reached_after(self.promotion.left_ms);
+        // An attempt that the site had not finished has left no fact.
+        for event in self.runs.get(id).iter().filter_map(|event| self.state.queue.events().get(event)) {
+            let deliveries = self.deliveries_in_run(event, id);
+            for one in deliveries.iter().filter(|one| one.state == LateDeliveryState::OutcomeUnknown) {
+                reached.extend(match event.delivery() {
+                    Some(origin) => vec![origin.destination.clone().into()],
+                    None => {
+                        Addressee::all_of(&self.state, &event.account, event.route.steps.get(one.step as usize - 1)?)
+                    }
+                });
+            }
+        }
+        (!reached.is_empty() && !reached.contains(&Addressee::Undecided)).then_some(reached)
+    }
+}
 
 impl Sites<'_> {
-    /// `twin` is the new site's transfer of the file, which is `id` itself unless the file was sent again.
-    fn contested_destinations(&self, id: TransferId, twin: TransferId, kind: ContestKind) -> Attempts {
-        let Some(new_row) = self.new.transfers.get(&twin) else { return Attempts::new() };
-        let mut tried = new_row.destinations_tried_since(self.promoted_ms(), |run| self.is_own_event(run));
-        // An attempt that the old site had not finished has left no fact.
-        let is_recorded = self.old.deliveries_of(id).iter().all(|one| one.state != LateDeliveryState::OutcomeUnknown);
-        if let Some(old_row) = self.old.state.transfers.get(&id).filter(|_| is_recorded && kind == ContestKind::Sent) {
-            let reached = old_row.destinations_reached_after(self.old.promotion.left_ms);
-            tried.retain(|destination, _| reached.contains_key(destination));
-        }
-        tried
-    }
-
-    pub(super) fn record_contests(
+    /// `twin` is the new site's transfer of the file, which is `id` itself unless the file was sent again. Drops the remark about a
+    /// double delivery if each site has provably served other destinations.
+    pub(super) fn contests(
         &self,
         id: TransferId,
         twin: TransferId,
-        remarks: &[LateRemark],
-        effects: &mut Vec<LateEffect>,
-    ) {
+        remarks: &mut Vec<LateRemark>,
+    ) -> Option<LateEffect> {
         let kind = if remarks.contains(&LateRemark::DeliveredAtBothSites) {
             ContestKind::Sent
-        } else if remarks.contains(&LateRemark::RefusedAtOldSite) {
-            ContestKind::Refused
         } else {
-            return;
+            remarks.contains(&LateRemark::RefusedAtOldSite).then_some(ContestKind::Refused)?
         };
-        let destinations = self.contested_destinations(id, twin, kind);
-        if destinations.is_empty() || !self.new.formats().has(crate::Feature::BalancedDays) {
-            return;
+        let row = self.new.transfers.get(&twin).filter(|_| self.new.formats().has(crate::Feature::BalancedDays))?;
+        let mut contests = row.attempts_since(self.promoted_ms(), kind, |event| self.is_own_event(event));
+        let reached = self.old.late_destinations(id).filter(|_| kind == ContestKind::Sent && !contests.is_empty());
+        if let Some(reached) = reached {
+            let has_only_sites = contests.iter().all(|one| matches!(one.destination, Addressee::Site(_)));
+            contests.retain(|one| reached.contains(&one.destination));
+            if contests.is_empty() && has_only_sites && self.has_same_sites(id, twin) {
+                remarks.retain(|remark| *remark != LateRemark::DeliveredAtBothSites);
+            }
         }
-        if !effects.iter().any(|effect| matches!(effect, LateEffect::Log(_)))
-            && let Some(row) = self.new.transfers.get(&id).cloned()
-        {
-            effects.insert(0, LateEffect::Log(Box::new(LateTransfer { row, received: None, sent: Vec::new() })));
-        }
-        if let Some(LateEffect::Log(logged)) = effects.iter_mut().find(|effect| matches!(effect, LateEffect::Log(_))) {
-            logged.row.note_contests(kind, destinations);
-        }
+        (!contests.is_empty()).then_some(LateEffect::Contests { file: twin, contests })
+    }
+
+    /// Whether both clusters have worked on one run with the same steps, so that two names of sites are two receivers.
+    fn has_same_sites(&self, id: TransferId, twin: TransferId) -> bool {
+        let rows = self.old.state.transfers.get(&id).zip(self.new.transfers.get(&id));
+        let left_ms = self.old.promotion.left_ms;
+        id == twin
+            && self.old.is_complete
+            && rows.is_some_and(|(old, new)| {
+                old.event == new.event
+                    && old.event.is_some_and(|run| [old, new].iter().all(|row| !row.has_restarted_after(run, left_ms)))
+            })
     }
 }

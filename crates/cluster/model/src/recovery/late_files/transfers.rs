@@ -151,7 +151,7 @@ impl Planner<'_> {
             self.guard_against_repetition(id, successor, &mut effects, &mut remarks);
         }
         self.hold_copies(id, successor, &remarks, &mut effects);
-        sites.record_contests(id, successor.unwrap_or(id), &remarks, &mut effects);
+        effects.extend(sites.contests(id, successor.unwrap_or(id), &mut remarks));
         if !effects.is_empty() {
             effects.extend(sites.standing_effect(id, &merges)?);
             for merge in &merges {

@@ -123,6 +123,11 @@ fn a_held_file_that_leaves_its_schedules_folder_is_skipped_after_its_release() {
         assert!(release(&mut state, id, 0));
         ended(&mut state, id, WorkEnd::Done);
         assert_eq!(is_skipped(&state), is_stranded, "{target}");
+
+        apply(&mut state, [relocate("a", target, "back")]);
+        let id = run_with(&mut state, "back");
+        assert!(deliver(&mut state, id));
+        assert_eq!(reported(&state), DELIVERED, "{target}");
     }
 }
 

@@ -86,7 +86,10 @@ fn an_archive_is_accepted_only_when_each_part_has_left() {
             ended(&mut state, id, WorkEnd::Done);
             finish(&mut state, "x", first);
             assert_eq!(answered(&mut state), [], "{case}");
-            finish(&mut state, "y", second);
+            assert!(report(&state).has_open(), "{case}");
+            let folder = if sender == "a" { "out" } else { "payments" };
+            apply(&mut state, [relocate(sender, &format!("{folder}/y"), &format!("{folder}/z"))]);
+            finish(&mut state, "z", second);
 
             let is_lost = [first, second].contains(&End::Deleted);
             let outcome = match (sender, first, second) {
@@ -143,4 +146,45 @@ fn a_part_that_leaves_the_share_during_a_hold_is_not_answered_by_the_others_down
     ended(&mut state, id, WorkEnd::Done);
     finish(&mut state, "y", End::Downloaded);
     assert_eq!((answered(&mut state), is_skipped(&state), report(&state).has_open()), (vec![Failed], true, false));
+}
+
+#[test]
+fn a_part_that_its_sender_sets_aside_is_lost_until_it_is_paid() {
+    let (mut state, id) = unpacked("a");
+    ended(&mut state, id, WorkEnd::Done);
+    apply(&mut state, [relocate("a", "out/x", "drafts/x")]);
+    finish(&mut state, "y", End::Paid);
+    assert!(is_skipped(&state) && !report(&state).exceptions.is_empty());
+
+    apply(&mut state, [relocate("a", "drafts/x", "out/x")]);
+    answered(&mut state);
+    finish(&mut state, "x", End::Paid);
+    assert_eq!((answered(&mut state), is_skipped(&state)), (vec![Accepted], false));
+    assert_eq!(report(&state).exceptions, []);
+}
+
+#[test]
+fn an_entry_that_no_schedule_takes_any_more_holds_up_nothing() {
+    for sender in ["a", "b"] {
+        let (mut state, id) = unpacked(sender);
+        ended(&mut state, id, WorkEnd::Done);
+        let select = step(ActionKind::Select, r#""folder":"out","names":["x"]"#);
+        let steps = vec![action(ActionKind::Schedule), select, send(), action(ActionKind::Delete)];
+        apply(&mut state, [route("a", "file.scheduled.s", steps)]);
+        finish(&mut state, "x", End::Paid);
+        finish(&mut state, "y", End::Deleted);
+        assert_eq!((answered(&mut state), reported(&state), is_skipped(&state)), (vec![Accepted], DELIVERED, false));
+    }
+}
+
+#[test]
+fn a_part_that_a_discarded_run_has_not_sent_can_still_be_lost() {
+    let (mut state, id) = unpacked("b");
+    ended(&mut state, id, WorkEnd::Done);
+    finish(&mut state, "x", End::Paid);
+    let id = run_with(&mut state, "out/y");
+    ended(&mut state, id, failed());
+    apply(&mut state, [operate(id, EventAction::Discard), remove("a", "out/y")]);
+    let day = report(&state);
+    assert!(!day.has_open() && day.exceptions.iter().any(|one| one.kind == ExceptionKind::Deleted), "{day:?}");
 }

@@ -1,0 +1,101 @@
+//! The effect of a schedule's end on the [parts](super::parts) that it has selected, or has left.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::later_runs::awaits_owner;
+use super::parts::{PartFate, is_awaited_by_owner, settle_part};
+use crate::ids::{BlobId, TransferId};
+use crate::names::{AccountName, FilePath};
+use crate::queue::{EventEnd, EventRecord};
+use crate::routes::{Step, passing_steps};
+use crate::runs::{self, DeliveryState, WorkFile};
+use crate::state::State;
+use crate::transfers;
+
+/// Call this when a run that has selected files ends, before its end is recorded.
+pub(crate) fn follow_parts(state: &mut State, event: &EventRecord, end: EventEnd) {
+    if event.file().is_some() || event.delivery().is_some() {
+        return;
+    }
+    let mut files = transfers::transfers_of_run(state, event);
+    files.retain(|file| state.gate.follows_parts(*file));
+    if files.is_empty() {
+        return;
+    }
+    if end == EventEnd::Completed {
+        note_clean_up(state, event, &files);
+    } else {
+        return_unsent_parts(state, event);
+    }
+    files.into_iter().for_each(|file| forget_unawaited_parts(state, file));
+}
+
+/// The parts that an abandoned run has certainly not sent wait for the next one.
+fn return_unsent_parts(state: &mut State, event: &EventRecord) {
+    let steps = (0..).zip(&event.route.steps).take_while(|(_, step)| **step != Step::OnFailure);
+    let open = steps.skip(state.runs.open_step(event) as usize);
+    let Some((index, _)) = open.filter(|(_, step)| step.passes_file_on() && !step.has_several_destinations()).last()
+    else {
+        return;
+    };
+    let sent = state.runs.deliveries(event.id, index);
+    for (position, WorkFile { file, .. }) in (0..).zip(state.runs.work_files(event)) {
+        if state.gate.fate_of(file.transfer, file.blob) == Some(PartFate::Selected)
+            && sent.state_of(position) == DeliveryState::NotDelivered
+        {
+            state.gate.set_fate(file.transfer, file.blob, PartFate::Awaited);
+        }
+    }
+}
+
+/// Forgets the parts that the schedules no longer select, and the names that no longer matter.
+fn forget_unawaited_parts(state: &mut State, file: TransferId) {
+    let Some(row) = state.gate.standings.get(&file) else { return };
+    let mut names = row.awaited_names.clone();
+    names.retain(|blob, _| row.parts.get(blob) == Some(&PartFate::Awaited));
+    let is_unawaited = |(blob, (account, path)): &(&BlobId, &(AccountName, FilePath))| {
+        runs::is_in_folder(state, account, path, **blob) && !is_awaited_by_owner(state, account, path, file)
+    };
+    let unawaited: BTreeSet<BlobId> = names.iter().filter(is_unawaited).map(|(blob, _)| *blob).collect();
+    names.retain(|blob, _| !unawaited.contains(blob));
+    state.gate.change_standing(file, |row| {
+        row.parts.retain(|blob, _| !unawaited.contains(blob));
+        row.awaited_names = names;
+    });
+}
+
+/// Settles the parts that a completed run has only cleared away.
+fn note_clean_up(state: &mut State, event: &EventRecord, files: &[TransferId]) {
+    let steps = &event.route.steps;
+    if event.route.has_guard() || passing_steps(steps).next().is_some() {
+        return;
+    }
+    let is_open = |(_, fate): &(BlobId, PartFate)| matches!(fate, PartFate::Awaited | PartFate::Downloaded);
+    let mut open = Vec::new();
+    for &file in files {
+        open.extend(state.gate.parts_of(file).filter(is_open).map(|(blob, fate)| (file, blob, fate)));
+    }
+    if open.is_empty() {
+        return;
+    }
+
+    let account = &event.account;
+    let mut names: BTreeMap<BlobId, Vec<FilePath>> = BTreeMap::new();
+    let originals = state.runs.originals(event).into_iter().map(|one| (one.blob, one.path));
+    let results = state.runs.work_files(event).into_iter().map(|one| (one.file.blob, one.file.path));
+    for (blob, path) in originals.chain(results) {
+        let is_present = runs::is_in_folder(state, account, &path, blob);
+        names.entry(blob).or_default().extend(is_present.then_some(path));
+    }
+    // Any other step may have left a copy or a result for a later run.
+    let only_deletes =
+        steps.iter().all(|step| matches!(step.kind(), "schedule" | "select" | "when" | "notify" | "delete"));
+    for (file, blob, fate) in open {
+        let Some(paths) = names.get(&blob) else { continue };
+        if fate == PartFate::Downloaded && !paths.iter().any(|path| awaits_owner(state, account, path, file)) {
+            settle_part(state, account, file, blob, PartFate::Taken);
+        } else if fate == PartFate::Awaited && only_deletes && paths.is_empty() {
+            settle_part(state, account, file, blob, PartFate::Lost);
+        }
+    }
+}
