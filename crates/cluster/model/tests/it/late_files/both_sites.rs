@@ -47,7 +47,7 @@ fn a_message_id_and_a_fetched_version_bring_their_file_once() {
 }
 
 /// Claims the next event, and releases it if the gate holds it because of the promotion.
-fn claimed_past_gate(state: &mut State, node: u64) -> EventId {
+pub(super) fn claimed_past_gate(state: &mut State, node: u64) -> EventId {
     let event = claimed(state, node, 1)[0];
     change(state, event, RunChange::AskGate { now_ms: CREATED_MS });
     if let Some(attempt) = state.runs.hold(event).map(|hold| hold.attempt) {
@@ -266,12 +266,12 @@ fn an_archive_gets_the_members_that_the_old_site_has_made() {
     assert_eq!(sites.new.transfer(TransferId(2)).unwrap().member_of(), Some(TransferId(1)));
 }
 
-fn ends_in_doubt(state: &mut State, event: EventId) {
+pub(super) fn ends_in_doubt(state: &mut State, event: EventId) {
     sends(state, event, &[(0, InDoubt)]);
     ended(state, event, WorkEnd::OutcomeUnknown { step: 0, reason: "no reply".to_owned() });
 }
 
-fn decides(state: &mut State, event: EventId, action: EventAction) {
+pub(super) fn decides(state: &mut State, event: EventId, action: EventAction) {
     apply(state, [attributed("session", &operate(event, action))]);
 }
 

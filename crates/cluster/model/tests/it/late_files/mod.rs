@@ -7,6 +7,7 @@
 //! | `metadata` | late downloads, times and properties |
 //! | `deliveries` | the point at which each run continues |
 //! | `both_sites` | files and steps that both sites have handled |
+//! | `contests` | their reconciliation |
 //! | `guarded` | guards, holds and the gate |
 //! | `answers` | answers and closing mails that the old site owed |
 //! | `holders` | files in the quarantine, in the archive and behind links |
@@ -14,6 +15,7 @@
 
 mod answers;
 mod both_sites;
+mod contests;
 mod deliveries;
 mod formats;
 mod guarded;

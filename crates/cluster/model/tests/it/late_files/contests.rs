@@ -1,0 +1,44 @@
+//! The reconciliation of files on which both sites have worked.
+
+use flotilla_model::reconciliation::{ExceptionKind, Reconciler, ReconciliationScope};
+
+use super::both_sites::{claimed_past_gate, decides, ends_in_doubt};
+use super::guarded::send_to_bank;
+use super::*;
+
+fn unknown_outcomes(state: &State) -> Vec<String> {
+    let mut reconciler = Reconciler::new(ReconciliationScope { until_ms: u64::MAX, ..Default::default() });
+    reconciler.add(state.transfer(TransferId(1)).unwrap());
+    let unknown = reconciler.finish().exceptions.into_iter().filter(|one| one.kind == ExceptionKind::OutcomeUnknown);
+    unknown.map(|one| one.reason).collect()
+}
+
+/// Answers the question that the promotion has raised about the event's next step, and leases the event.
+fn answers(state: &mut State, event: EventId, answer: ResolveAnswer) {
+    passes(state, 60_000);
+    decides(state, event, EventAction::Resolve(answer));
+    claimed_past_gate(state, 4);
+}
+
+fn parted(steps: Vec<Step>) -> (Sites, EventId) {
+    let mut state = cluster(steps);
+    let event = arrives(&mut state, "pay", 1);
+    let mut sites = Sites::parting_at(state, &[]);
+    passes(&mut sites.old, 1000);
+    (sites, event)
+}
+
+#[test]
+fn a_discarded_attempt_of_the_old_site_stays_unknown_beside_the_new_sites_delivery() {
+    let (mut sites, event) = parted(vec![send_to_bank()]);
+    ends_in_doubt(&mut sites.old, event);
+    decides(&mut sites.old, event, EventAction::Discard);
+    answers(&mut sites.new, event, ResolveAnswer::DoItAgain);
+    sends(&mut sites.new, event, &[(0, Delivered)]);
+    ended(&mut sites.new, event, WorkEnd::Done);
+
+    assert_eq!(sites.restore().remarks, [("pay".to_owned(), LateRemark::DeliveredAtBothSites)]);
+    let reasons = unknown_outcomes(&crate::snapshots::golden_state("snapshot-v41-contest.bin", &sites.new));
+    assert!(matches!(&reasons[..], [reason] if reason.contains("may have arrived twice")), "{reasons:?}");
+    assert_eq!(unknown_outcomes(&sites.new), reasons);
+}
