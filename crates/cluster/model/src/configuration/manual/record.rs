@@ -258,7 +258,9 @@ pub(crate) fn settle_item(state: &mut State, before: &State, settled: &FileItem)
     let new = fields_of_item(state, item);
     let planned = overwrites.as_deref().unwrap_or_default();
     if overwritten_digests(before, state, item).iter().any(|lost| !planned.contains(lost)) {
-        let reason = format!("{item} was changed by hand after the file was compared with it: apply the file again");
+        let reason = format!(
+            "{item} was changed by hand after the file was compared with it, or its groups or members were: apply the file again"
+        );
         return Err(BatchRefused { reason }.into());
     }
     let row = before.configuration.manual_changes.get(item).cloned().unwrap_or_default();

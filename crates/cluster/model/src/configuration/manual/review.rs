@@ -9,7 +9,7 @@ use super::groups::{fields_in_force, former_in_force, inherited_changes, member_
 use super::holds::paused_lane_left;
 use super::item::ConfigurationItem;
 use super::logged::logged_removals;
-use super::rights::{holds_rights, returned_rights};
+use super::rights::{changes_of_rights, holds_rights, returned_right};
 use super::rules::field_in_words;
 use super::{ManualChange, is_partner};
 use crate::Feature;
@@ -79,8 +79,8 @@ pub(super) fn overwritten_digests(state: &State, after: &State, item: &Configura
     if state.formats().has(Feature::StaffPermits) {
         let changes = member_changes(state, item, old, new);
         of_members.extend(changes.iter().map(|one| row_digest(one.group, &(&one.change.field, one.change.at_ms))));
-        let rights = returned_rights(state, after, item);
-        of_members.extend(rights.iter().map(|one| row_digest(&one.source, &(&one.change.field, one.change.at_ms))));
+        let of_rights = changes_of_rights(state, after, item);
+        of_members.extend(of_rights.map(|(source, change)| row_digest(&source, &(&change.field, change.at_ms))));
     }
     // A digest for each member would not fit in one part of a batch.
     let lost = lost.chain((!of_members.is_empty()).then(|| row_digest(&(), &of_members)));
@@ -124,7 +124,7 @@ impl<'a> ManualReview<'a> {
         found.extend(self.member_lock_out_left(item, &old, &new));
         found.extend(self.hold_removed(item, &old, &new));
         let mut named = Vec::new();
-        if let Some(right) = returned_rights(self.before, self.after, item).first() {
+        if let Some(right) = returned_right(self.before, self.after, item) {
             named.extend(right.change.field.split('.').next().filter(|_| right.source == *item));
             found.push(right.describe(item));
         }

@@ -212,18 +212,16 @@ pub(super) struct ReturnedRight<'a> {
     pub(super) change: &'a ManualChange,
 }
 
-/// The changes by hand that bear on the subject's rights, newest first, with those of one command together.
-fn history_of<'a>(
-    state: &'a State,
-    subject: &ConfigurationItem,
-    with_groups: bool,
-) -> Vec<(ConfigurationItem, Vec<&'a ManualChange>)> {
+/// The changes by hand that bear on a subject's rights, newest first, with their item, and those of one command together.
+type History<'a> = Vec<(ConfigurationItem, Vec<&'a ManualChange>)>;
+
+fn history_of<'a>(state: &'a State, subject: &ConfigurationItem, with_groups: bool) -> History<'a> {
     let counts = |change: &&ManualChange| match change.field.as_str() {
         RIGHTS | FOLDERS => true,
         GROUPS | GROUP_ORDER => with_groups,
         _ => false,
     };
-    let mut commands: Vec<(ConfigurationItem, Vec<&ManualChange>)> = Vec::new();
+    let mut commands = History::new();
     for source in Layers::of(state).sources(subject) {
         let changes = state.configuration.changes_by_hand(&source).iter().rev();
         for change in changes.filter(counts) {
@@ -266,11 +264,8 @@ fn returned_to<'a>(
     after: &State,
     item: &ConfigurationItem,
     subject: ConfigurationItem,
+    history: History<'a>,
 ) -> Option<ReturnedRight<'a>> {
-    let history = history_of(before, &subject, reverses_membership(before, after, item, &subject));
-    if history.is_empty() || Layer::of(after, &subject).is_none() {
-        return None;
-    }
     let planned = PlannedRights::of(before, after, item, &subject);
     if !planned.wanted.grants_more_than(&planned.current) {
         return None;
@@ -288,21 +283,52 @@ fn returned_to<'a>(
     None
 }
 
-/// The rights that the plan's change of `item` gives back to the item or, if it is a group, to its members.
-pub(super) fn returned_rights<'a>(
+/// The item and, if it is a group, its members. Empty unless the plan changes the item's part in their rights.
+fn subjects_of(before: &State, after: &State, item: &ConfigurationItem) -> Vec<ConfigurationItem> {
+    let is_changed = Layer::of(after, item).is_some_and(|wanted| wanted != Layer::of(before, item).unwrap_or_default());
+    let mut subjects = Vec::from_iter(is_changed.then(|| item.clone()));
+    if let ConfigurationItem::Group(group) = item
+        && is_changed
+    {
+        subjects.extend(after.partners.accounts_in(group).cloned().map(ConfigurationItem::Account));
+    }
+    subjects
+}
+
+/// A right that the plan's change of `item` gives back to the item or to one of its members.
+pub(super) fn returned_right<'a>(
     before: &'a State,
     after: &State,
     item: &ConfigurationItem,
-) -> Vec<ReturnedRight<'a>> {
-    let wanted = Layer::of(after, item);
-    if wanted.is_none() || Layer::of(before, item).unwrap_or_default() == wanted.unwrap_or_default() {
-        return Vec::new();
-    }
-    let mut subjects = vec![item.clone()];
-    if let ConfigurationItem::Group(group) = item {
-        subjects.extend(after.partners.accounts_in(group).cloned().map(ConfigurationItem::Account));
-    }
-    subjects.into_iter().filter_map(|subject| returned_to(before, after, item, subject)).collect()
+) -> Option<ReturnedRight<'a>> {
+    let mut examined = BTreeSet::new();
+    subjects_of(before, after, item).into_iter().find_map(|subject| {
+        let history = history_of(before, &subject, reverses_membership(before, after, item, &subject));
+        // Most members have nothing but their groups, and so the same rights.
+        let layers = [before, after].map(|state| Layer::of(state, &subject).unwrap_or_default());
+        let only_inherits = subject != *item
+            && layers.iter().all(|layer| layer.rules.is_empty() && layer.folders.is_empty())
+            && history.iter().all(|(source, _)| *source != subject);
+        if history.is_empty() || (only_inherits && !examined.insert(layers.map(|layer| layer.groups))) {
+            return None;
+        }
+        returned_to(before, after, item, subject, history)
+    })
+}
+
+/// The changes by hand that [`returned_right`] has to know. The state machine compares only these, because a comparison of paths
+/// depends on the version of Unicode.
+pub(super) fn changes_of_rights<'a>(
+    before: &'a State,
+    after: &State,
+    item: &ConfigurationItem,
+) -> impl Iterator<Item = (ConfigurationItem, &'a ManualChange)> + use<'a> {
+    let layers = Layers::of(before);
+    let sources: BTreeSet<_> = subjects_of(before, after, item).iter().flat_map(|one| layers.sources(one)).collect();
+    sources.into_iter().flat_map(|source| {
+        let changes = before.configuration.changes_by_hand(&source).iter().filter(|change| holds_rights(&change.field));
+        changes.map(move |change| (source.clone(), change))
+    })
 }
 
 impl ReturnedRight<'_> {
