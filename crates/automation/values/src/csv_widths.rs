@@ -59,10 +59,11 @@ fn is_whole_number(text: &str) -> bool {
     groups.next().is_some_and(|first| has_digits(first, 1..=usize::MAX)) && groups.all(|group| has_digits(group, 3..=3))
 }
 
-/// Whether the first two fields read like `2.000,75`. No amount is written with a single zero as its decimals.
-fn has_later_decimals(fields: &[Cow<'_, str>]) -> bool {
-    let [units, decimals, ..] = fields else { return false };
-    is_whole_number(units) && has_digits(decimals.trim_end_matches(['-', '+']), 1..=2) && decimals != "0"
+/// The second field, if the first two read like `2.000,75`.
+fn later_decimals<'a>(fields: &'a [Cow<'a, str>]) -> Option<&'a str> {
+    let [units, decimals, ..] = fields else { return None };
+    let decimals = decimals.trim_end_matches(['-', '+']);
+    (is_whole_number(units) && has_digits(decimals, 1..=2)).then_some(decimals)
 }
 
 /// Whether only one of the row's first columns begins with a space, as in `Smith, John`.
@@ -86,12 +87,14 @@ impl WidthSearch {
 
         let fields = texts.get(column..).filter(|_| may_be_cut(row, column)).unwrap_or_default();
         let groups = later_groups(fields);
-        if groups.is_some() || (row.has_decimal_comma && has_later_decimals(fields)) {
+        let decimals = later_decimals(fields).filter(|_| row.has_decimal_comma);
+        // A single zero changes no amount, and proves no column either.
+        if groups.is_some() || decimals.is_some_and(|digits| digits != "0") {
             let first = *self.split.get_or_insert(row.position);
             if groups.into_iter().flatten().any(|group| group.len() > 2 && group.starts_with('0')) {
                 self.evident.get_or_insert((first, ReadProblem::SplitAmount));
             }
-        } else {
+        } else if decimals.is_none() {
             self.has_second_figure |= texts.get(column + 1).is_some_and(|text| is_figure(text));
         }
         let mut shifts = 1..texts.len().saturating_sub(column);

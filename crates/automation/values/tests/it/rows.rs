@@ -178,7 +178,7 @@ fn a_row_that_is_no_wider_than_others_fails_if_its_fields_show_a_shift() {
 fn an_unquoted_decimal_comma_fails_although_the_row_is_no_wider() {
     for (values, rows) in [
         ("a=sum(b)", "Ann,\"10,50\",rent\nBob,2000,75\n"),
-        ("a=sum(b)", "Bob,2.000,5\n"),
+        ("a=sum(b)", "Ann,2000,0\nBob,2.000,5\n"),
         ("a=sum(b)", "Ann,10,rent\nBob,5,250.00\n"),
         ("a=sum(b[c=EUR])", "Ann,\"10,50\",EUR,rent\nBob,1.250.000,00,EUR\n"),
     ] {
