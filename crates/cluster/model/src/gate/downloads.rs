@@ -1,6 +1,6 @@
 //! A member's checked file that the owner of a shared folder downloads and clears away, instead of leaving it to a run.
 
-use super::parts::{PartFate, is_in_run, note_lost_part, note_moved_part, settle_part};
+use super::parts::{PartFate, is_in_run, note_lost_part, note_moved_part, settle_parts};
 use super::verdicts::mark_if_uncollected;
 use super::{awaits_owner, has_entered_share, has_gone_beyond_shares};
 use crate::expectations::ResumedDownloads;
@@ -58,7 +58,7 @@ pub(super) fn settle_by_download(state: &mut State, account: &AccountName, path:
     let owner = at.owner;
     let is_taken = is_ready_for_owner(state, &owner, &path, file) && is_downloaded(state, &owner, file);
     if is_taken {
-        settle_part(state, &owner, file.transfer, file.blob, PartFate::Taken);
+        settle_parts(state, &owner, file.transfer, &[(file.blob, PartFate::Taken)]);
     }
     is_taken
 }
@@ -106,11 +106,16 @@ pub(crate) fn follow_download(state: &mut State, download: &Activity) {
     }
 
     let is_marked = state.transfer(file).is_some_and(|row| row.mark() == Some(&Undelivered::Gone));
-    if fate == Some(PartFate::Lost) || (fate.is_none() && is_marked) || !state.has_live_contents(contents) {
-        return settle_part(state, account, file, contents, PartFate::Taken);
+    let is_gone = (fate.is_none() && is_marked) || !state.has_live_contents(contents);
+    // Without a fate, the mark does not say which part of an archive has gone.
+    if fate.is_none() && !state.gate.is_in_one_piece(file) {
+        return;
+    }
+    if fate == Some(PartFate::Lost) || is_gone {
+        return settle_parts(state, account, file, &[(contents, PartFate::Taken)]);
     }
     if fate.is_some() || is_left_to_owner(state, account, &path, file) {
-        state.gate.set_fate(file, contents, PartFate::Downloaded);
+        state.gate.set_fates(file, &[(contents, PartFate::Downloaded)]);
     }
     if let Some(present) = present.filter(|_| !awaits_owner(state, account, &path, file)) {
         settle_by_download(state, account, &path, &present);

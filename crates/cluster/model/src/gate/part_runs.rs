@@ -3,19 +3,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::later_runs::awaits_owner;
-use super::parts::{PartFate, is_awaited_by_owner, settle_part};
+use super::parts::{Fates, PartFate, is_awaited_by_owner, settle_parts};
+use super::shares::has_entered_share_in;
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::{EventEnd, EventRecord};
 use crate::routes::{Step, passing_steps};
 use crate::runs::{self, DeliveryState, WorkFile};
 use crate::state::State;
-use crate::transfers;
+use crate::{Feature, transfers};
 
 /// Call this when a run that has selected files ends, before its end is recorded.
 pub(crate) fn follow_parts(state: &mut State, event: &EventRecord, end: EventEnd) {
     if event.file().is_some() || event.delivery().is_some() {
         return;
+    }
+    if end == EventEnd::Completed && passing_steps(&event.route.steps).next().is_none() {
+        note_passed_parts(state, event);
     }
     let mut files = transfers::transfers_of_run(state, event);
     files.retain(|file| state.gate.follows_parts(*file));
@@ -30,6 +34,34 @@ pub(crate) fn follow_parts(state: &mut State, event: &EventRecord, end: EventEnd
     files.into_iter().for_each(|file| forget_unawaited_parts(state, file));
 }
 
+/// Records the parts that the run has guarded or shared, and has left to a further run.
+fn note_passed_parts(state: &mut State, event: &EventRecord) {
+    let is_passed_on = |WorkFile { account, file }: &WorkFile| {
+        let is_new = match state.gate.fate_of(file.transfer, file.blob) {
+            None => event.route.has_guard(),
+            Some(fate) => fate == PartFate::Selected && has_entered_share_in(state, file.transfer, event.id),
+        };
+        is_new
+            && state.gate.is_guarded(file.transfer)
+            && !state.gate.is_in_one_piece(file.transfer)
+            && runs::is_in_folder(state, account, &file.path, file.blob)
+            && is_awaited_by_owner(state, account, &file.path, file.transfer)
+    };
+    if !state.formats().has(Feature::BalancedDays) {
+        return;
+    }
+    let mut passed: BTreeMap<TransferId, BTreeMap<_, _>> = BTreeMap::new();
+    for WorkFile { account, file } in state.runs.work_files(event).into_iter().filter(is_passed_on) {
+        passed.entry(file.transfer).or_default().insert(file.blob, (account, file.path));
+    }
+    for (file, names) in passed {
+        state.gate.change_standing(file, |row| {
+            row.parts.extend(names.keys().map(|blob| (*blob, PartFate::Awaited)));
+            row.awaited_names.extend(names);
+        });
+    }
+}
+
 /// The parts that an abandoned run has certainly not sent wait for the next one.
 fn return_unsent_parts(state: &mut State, event: &EventRecord) {
     let steps = (0..).zip(&event.route.steps).take_while(|(_, step)| **step != Step::OnFailure);
@@ -39,13 +71,15 @@ fn return_unsent_parts(state: &mut State, event: &EventRecord) {
         return;
     };
     let sent = state.runs.deliveries(event.id, index);
+    let mut unsent = Fates::new();
     for (position, WorkFile { file, .. }) in (0..).zip(state.runs.work_files(event)) {
         if state.gate.fate_of(file.transfer, file.blob) == Some(PartFate::Selected)
             && sent.state_of(position) == DeliveryState::NotDelivered
         {
-            state.gate.set_fate(file.transfer, file.blob, PartFate::Awaited);
+            unsent.entry(file.transfer).or_default().push((file.blob, PartFate::Awaited));
         }
     }
+    unsent.into_iter().for_each(|(file, fates)| state.gate.set_fates(file, &fates));
 }
 
 /// Forgets the parts that the schedules no longer select, and the names that no longer matter.
@@ -90,12 +124,14 @@ fn note_clean_up(state: &mut State, event: &EventRecord, files: &[TransferId]) {
     // Any other step may have left a copy or a result for a later run.
     let only_deletes =
         steps.iter().all(|step| matches!(step.kind(), "schedule" | "select" | "when" | "notify" | "delete"));
+    let mut settled = Fates::new();
     for (file, blob, fate) in open {
         let Some(paths) = names.get(&blob) else { continue };
         if fate == PartFate::Downloaded && !paths.iter().any(|path| awaits_owner(state, account, path, file)) {
-            settle_part(state, account, file, blob, PartFate::Taken);
+            settled.entry(file).or_default().push((blob, PartFate::Taken));
         } else if fate == PartFate::Awaited && only_deletes && paths.is_empty() {
-            settle_part(state, account, file, blob, PartFate::Lost);
+            settled.entry(file).or_default().push((blob, PartFate::Lost));
         }
     }
+    settled.into_iter().for_each(|(file, fates)| settle_parts(state, account, file, &fates));
 }

@@ -34,6 +34,9 @@ pub(super) enum PartFate {
     Taken,
 }
 
+/// New fates by file. Each change hashes the whole standing, so the parts of one file change together.
+pub(super) type Fates = BTreeMap<TransferId, Vec<(BlobId, PartFate)>>;
+
 impl Gate {
     pub(super) fn fate_of(&self, file: TransferId, contents: BlobId) -> Option<PartFate> {
         self.standings.get(&file)?.parts.get(&contents).copied()
@@ -43,8 +46,8 @@ impl Gate {
         self.standings.get(&file).into_iter().flat_map(|row| &row.parts).map(|(blob, fate)| (*blob, *fate))
     }
 
-    pub(super) fn set_fate(&mut self, file: TransferId, contents: BlobId, fate: PartFate) {
-        self.change_standing(file, |row| row.parts.extend([(contents, fate)]));
+    pub(super) fn set_fates(&mut self, file: TransferId, fates: &[(BlobId, PartFate)]) {
+        self.change_standing(file, |row| row.parts.extend(fates.iter().copied()));
     }
 
     pub(crate) fn follows_parts(&self, file: TransferId) -> bool {
@@ -116,9 +119,9 @@ fn update_mark(state: &mut State, file: TransferId) {
     }
 }
 
-/// Records that a part is lost or taken, and what follows for the whole file. `owner` is the account whose folder had it.
-pub(super) fn settle_part(state: &mut State, owner: &AccountName, file: TransferId, contents: BlobId, fate: PartFate) {
-    state.gate.set_fate(file, contents, fate);
+/// Records that parts are lost or taken, and what follows for the whole file. `owner` is the account whose folder had them.
+pub(super) fn settle_parts(state: &mut State, owner: &AccountName, file: TransferId, fates: &[(BlobId, PartFate)]) {
+    state.gate.set_fates(file, fates);
     update_mark(state, file);
     outcomes::settle_soon(state, file);
     if has_waiting_part(state, file) || has_part_on_its_way(state, owner, file) {
@@ -185,36 +188,60 @@ pub(crate) fn note_selected_parts(state: &mut State, event: &EventRecord, step: 
             && (event.route.delivers_after(state, step as usize)
                 || event.route.sharing_of(state, &one.account, &one.file.path).is_some())
     };
-    let parts: BTreeSet<_> = files.iter().filter(is_part).map(|one| (one.file.transfer, one.file.blob)).collect();
-    for file in BTreeSet::from_iter(parts.iter().map(|(file, _)| *file)) {
-        let own = parts.iter().filter(|(other, _)| *other == file);
-        state.gate.change_standing(file, |row| row.parts.extend(own.map(|(_, blob)| (*blob, PartFate::Selected))));
+    let mut selected = Fates::new();
+    for WorkFile { file, .. } in files.iter().filter(is_part) {
+        selected.entry(file.transfer).or_default().push((file.blob, PartFate::Selected));
+    }
+    for (file, fates) in selected {
+        state.gate.set_fates(file, &fates);
         update_mark(state, file);
     }
 }
 
-/// Follows the loss of a name. Returns whether the contents have a fate that decides its effect.
-pub(super) fn note_lost_part(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
-    let fate = match state.gate.fate_of(file.transfer, file.blob) {
-        // No run awaits this entry of the archive.
-        None => {
-            return follows_archive(state, file.transfer) && !is_awaited_by_owner(state, account, path, file.transfer);
-        }
-        Some(PartFate::Selected) => return has_gone_beyond_shares(state, file.transfer),
-        Some(fate) => fate,
+/// The fate of a part that loses this name. `None` if that is the same as before.
+fn fate_after_loss(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> Option<PartFate> {
+    let next = match state.gate.fate_of(file.transfer, file.blob)? {
+        PartFate::Awaited => PartFate::Lost,
+        PartFate::Downloaded => PartFate::Taken,
+        _ => return None,
     };
-    let owner = state.owner_of(account, path.as_str());
     let was_needed =
         is_awaited_by_owner(state, account, path, file.transfer) || reconciliation::has_one_reference(state, file.blob);
+    let owner = state.owner_of(account, path.as_str());
     let is_selected = [account, &owner].into_iter().any(|one| is_in_run(state, one, file.blob));
-    if was_needed && !is_selected && !state.gate.is_refused(file.transfer) {
-        match fate {
-            PartFate::Awaited => settle_part(state, &owner, file.transfer, file.blob, PartFate::Lost),
-            PartFate::Downloaded => settle_part(state, &owner, file.transfer, file.blob, PartFate::Taken),
-            _ => {}
+    (was_needed && !is_selected).then_some(next)
+}
+
+/// Whether the fates of the file's parts, and not the rules for whole files, decide the effect of losing this name.
+fn is_decided_by_fate(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
+    match state.gate.fate_of(file.transfer, file.blob) {
+        // No run awaits this entry of the archive.
+        None => follows_archive(state, file.transfer) && !is_awaited_by_owner(state, account, path, file.transfer),
+        Some(PartFate::Selected) => has_gone_beyond_shares(state, file.transfer),
+        Some(_) => !state.gate.is_refused(file.transfer),
+    }
+}
+
+/// Follows the loss of names in one folder, and keeps only those in the list that their fates do not decide.
+pub(super) fn note_lost_parts(state: &mut State, account: &AccountName, files: &mut Vec<(FilePath, &FileRecord)>) {
+    let Some(owner) = files.first().map(|(path, _)| state.owner_of(account, path.as_str())) else { return };
+    let mut fates = Fates::new();
+    for (path, file) in files.extract_if(.., |(path, file)| is_decided_by_fate(state, account, path, file)) {
+        if let Some(fate) = fate_after_loss(state, account, &path, file) {
+            fates.entry(file.transfer).or_default().push((file.blob, fate));
         }
     }
-    !state.gate.is_refused(file.transfer)
+    fates.into_iter().for_each(|(file, fates)| settle_parts(state, &owner, file, &fates));
+}
+
+/// Follows the loss of one name. Returns whether the fates have decided its effect.
+pub(super) fn note_lost_part(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
+    if !state.gate.follows_parts(file.transfer) {
+        return false;
+    }
+    let mut files = vec![(path.clone(), file)];
+    note_lost_parts(state, account, &mut files);
+    files.is_empty()
 }
 
 /// Follows a rename. A sender may take a part in its own folder away from the schedule, until a later selection finds it again.
@@ -225,16 +252,12 @@ pub(super) fn note_moved_part(
     to: &FilePath,
     file: &FileRecord,
 ) {
-    if state.gate.fate_of(file.transfer, file.blob) != Some(PartFate::Awaited) {
-        return;
-    }
-    if is_awaited_by_owner(state, account, to, file.transfer) {
-        let name = (account.clone(), to.clone());
-        state.gate.change_standing(file.transfer, |row| row.awaited_names.extend([(file.blob, name)]));
-    } else if !super::has_entered_share(state, file.transfer)
+    let is_set_aside = state.gate.fate_of(file.transfer, file.blob) == Some(PartFate::Awaited)
+        && !super::has_entered_share(state, file.transfer)
         && state.share_around(account, to).is_none()
         && is_awaited_at(state, account, from, file.transfer)
-    {
+        && !is_awaited_at(state, account, to, file.transfer);
+    if is_set_aside {
         note_lost_part(state, account, from, file);
     }
 }

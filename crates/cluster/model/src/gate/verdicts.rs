@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::downloads::{is_left_to_owner, settle_by_download};
 use super::later_runs::awaits_owner;
 use super::lost_periods::is_unaccounted;
-use super::parts::note_lost_part;
+use super::parts::{note_lost_part, note_lost_parts};
 use super::shares::awaited_sharing;
 use super::standing::{Bar, is_shared, track};
 use super::{Gate, short_digest_of};
@@ -316,7 +316,7 @@ pub(crate) fn withdraw_folder(
             withdraw(state, account, path, file);
             files.extend(name.map(|name| (name, file)));
         }
-        files.retain(|(name, file)| !note_lost_part(state, account, name, file));
+        note_lost_parts(state, account, &mut files);
         mark_if_awaited(state, account, &files, &Undelivered::Gone);
         return Ok(());
     }

@@ -16,12 +16,25 @@ fn denies(fact: &Fact, attempt: DeliveryId) -> bool {
     matches!(&fact.kind, FactKind::Denied(id) if id.event == attempt.event && id.step == attempt.step)
 }
 
+/// An attempt of the old cluster.
+pub(crate) struct LateAttempt {
+    pub(crate) destination: Addressee,
+    /// `None` if the step has several destinations.
+    pub(crate) step: Option<u32>,
+}
+
+/// Each of several destinations has an event of its own.
+fn single_step(run: EventId, id: DeliveryId) -> Option<u32> {
+    (id.event == run).then_some(id.step)
+}
+
 impl Transfer {
-    /// The destinations that may have got the file after this time.
-    pub(crate) fn destinations_reached_after(&self, at_ms: u64) -> Vec<Addressee> {
+    /// The attempts that may have arrived after this time.
+    pub(crate) fn attempts_after(&self, at_ms: u64) -> Vec<LateAttempt> {
         let copies = FileLedger::of(self.facts(), u64::MAX).copies;
-        let late = copies.iter().filter(|copy| copy.at_ms > at_ms || copy.is_vouched);
-        late.map(|copy| copy.handover.destination.clone()).collect()
+        let late = copies.iter().filter(|copy| copy.at_ms > at_ms || copy.is_vouched).map(|copy| copy.handover);
+        late.map(|one| LateAttempt { destination: one.destination.clone(), step: single_step(one.run, one.id) })
+            .collect()
     }
 
     /// One contest for each destination to which this cluster itself has sent the file since its recovery. The recovery's doubt about an
@@ -60,6 +73,13 @@ pub(crate) fn note_contests(state: &mut State, file: TransferId, contests: &[Con
 }
 
 impl Contest {
+    /// One step may reach its receiver through another site after a recovery.
+    pub(crate) fn may_repeat(&self, other: &LateAttempt) -> bool {
+        other.destination == self.destination
+            || other.destination == Addressee::Undecided
+            || (other.step.is_some() && other.step == single_step(self.run, self.id))
+    }
+
     /// The obligation under which the contest is listed; `None` if the other exceptions show the conflict already. `later` are the facts
     /// that follow it.
     pub(super) fn unlisted_in<'a>(&self, ledger: &'a FileLedger<'a>, later: &[Fact]) -> Option<&'a Obligation<'a>> {

@@ -47,7 +47,7 @@ pub use amount::Amount;
 pub(crate) use collections::{
     is_left_to, note_download_by_owner, note_last_part, note_new_name, note_uncollected, uploader_of,
 };
-pub(crate) use contests::note_contests;
+pub(crate) use contests::{LateAttempt, note_contests};
 pub(crate) use endings::{
     has_one_reference, note_end, note_last_reference, note_left_out, note_lost_name, note_lost_selections, note_mark,
     note_part, note_run_state, note_takeover, note_unmet_condition,

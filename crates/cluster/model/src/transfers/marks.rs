@@ -1,5 +1,6 @@
 //! Keeps the marks of undelivered files true while operators, runs and the log's limit act on their transfers.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -141,7 +142,8 @@ pub(crate) fn clear_marks_of_selected(state: &mut State, event: &EventRecord, st
     if !includes && !event.route.delivers_after(state, step as usize) {
         return;
     }
-    for id in files.iter().map(|one| one.file.transfer) {
+    let mut seen = BTreeSet::new();
+    for id in files.iter().map(|one| one.file.transfer).filter(|id| seen.insert(*id)) {
         if state.transfer(id).is_some_and(|row| row.waits_for(event.id)) {
             return_to_log(state, id);
         }

@@ -6,25 +6,26 @@ use super::old_site::OldSiteState;
 use super::progress::LateDeliveryState;
 use super::tables::LateRemark;
 use crate::ids::TransferId;
-use crate::reconciliation::{Addressee, ContestKind};
+use crate::reconciliation::{Addressee, ContestKind, LateAttempt};
 
 impl OldSiteState {
-    /// The destinations that may have got the file since the sites parted; `None` if the records cannot tell them.
-    fn late_destinations(&self, id: TransferId) -> Option<Vec<Addressee>> {
-        let mut reached = self.state.transfers.get(&id)?.destinations_reached_after(self.promotion.left_ms);
+    /// The attempts that may have arrived since the sites parted; `None` if the records show none.
+    fn late_attempts(&self, id: TransferId) -> Option<Vec<LateAttempt>> {
+        let mut attempts = self.state.transfers.get(&id)?.attempts_after(self.promotion.left_ms);
         // An attempt that the site had not finished has left no fact.
         for event in self.runs.get(id).iter().filter_map(|event| self.state.queue.events().get(event)) {
             let deliveries = self.deliveries_in_run(event, id);
             for one in deliveries.iter().filter(|one| one.state == LateDeliveryState::OutcomeUnknown) {
-                reached.extend(match event.delivery() {
+                let index = one.step - 1;
+                let destinations = match event.delivery() {
                     Some(origin) => vec![origin.destination.clone().into()],
-                    None => {
-                        Addressee::all_of(&self.state, &event.account, event.route.steps.get(one.step as usize - 1)?)
-                    }
-                });
+                    None => Addressee::all_of(&self.state, &event.account, event.route.steps.get(index as usize)?),
+                };
+                let step = event.delivery().is_none().then_some(index);
+                attempts.extend(destinations.into_iter().map(|destination| LateAttempt { destination, step }));
             }
         }
-        (!reached.is_empty() && !reached.contains(&Addressee::Undecided)).then_some(reached)
+        (!attempts.is_empty()).then_some(attempts)
     }
 }
 
@@ -44,19 +45,19 @@ impl Sites<'_> {
         };
         let row = self.new.transfers.get(&twin).filter(|_| self.new.formats().has(crate::Feature::BalancedDays))?;
         let mut contests = row.attempts_since(self.promoted_ms(), kind, |event| self.is_own_event(event));
-        let reached = self.old.late_destinations(id).filter(|_| kind == ContestKind::Sent && !contests.is_empty());
-        if let Some(reached) = reached {
+        let earlier = self.old.late_attempts(id).filter(|_| kind == ContestKind::Sent && !contests.is_empty());
+        if let Some(earlier) = earlier {
             let has_only_sites = contests.iter().all(|one| matches!(one.destination, Addressee::Site(_)));
-            contests.retain(|one| reached.contains(&one.destination));
-            if contests.is_empty() && has_only_sites && self.has_same_sites(id, twin) {
+            contests.retain(|one| earlier.iter().any(|other| one.may_repeat(other)));
+            if contests.is_empty() && has_only_sites && self.has_same_run(id, twin) {
                 remarks.retain(|remark| *remark != LateRemark::DeliveredAtBothSites);
             }
         }
         (!contests.is_empty()).then_some(LateEffect::Contests { file: twin, contests })
     }
 
-    /// Whether both clusters have worked on one run with the same steps, so that two names of sites are two receivers.
-    fn has_same_sites(&self, id: TransferId, twin: TransferId) -> bool {
+    /// Whether both clusters have worked on one run with the same steps, so that two deliveries of it have two receivers.
+    fn has_same_run(&self, id: TransferId, twin: TransferId) -> bool {
         let rows = self.old.state.transfers.get(&id).zip(self.new.transfers.get(&id));
         let left_ms = self.old.promotion.left_ms;
         id == twin

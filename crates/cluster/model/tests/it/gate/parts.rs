@@ -4,7 +4,7 @@ use flotilla_model::outcomes::FileOutcome::{Accepted, Failed, Held, Rejected};
 use flotilla_model::reconciliation::ExceptionKind;
 
 use super::later_runs::{DELIVERED, ENDED, is_skipped, remove, report, reported, run_with, schedule, upload};
-use super::shares::sharing;
+use super::shares::{place, sharing};
 use super::*;
 use crate::folders::relocate;
 use crate::holds::holds;
@@ -24,21 +24,26 @@ enum End {
 /// The sender's archive is unpacked into the folder `out` of `a`, and has passed its guard.
 fn unpacked(sender: &str) -> (State, EventId) {
     let is_member = sender == "b";
-    let folder = if is_member { "payments" } else { "out" };
+    let folder = if is_member { "payments/" } else { "out/" };
     let steps = vec![action(ActionKind::Decompress), action(ActionKind::Guard), action(ActionKind::Hold)];
     let mut state = if is_member { sharing(Vec::new()) } else { cluster(Vec::new()) };
     let send_and_delete = vec![send(), action(ActionKind::Delete)];
     apply(&mut state, [schedule("out", send_and_delete), route(sender, "file.received", steps), answer_route(sender)]);
-    apply(&mut state, [stored(sender, "all.zip", 1, 1)]);
-    let id = claimed(&mut state, 1, 1)[0];
-    for (part, blob) in PARTS {
-        let RunChange::HoldResult { result, holders } = result(&format!("{folder}/{part}"), blob) else { panic!() };
-        change(&mut state, id, RunChange::HoldResult { result: WorkFile { account: name(sender), ..result }, holders });
-    }
-    change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
-    let files = [with_id("1").files, with_id("2").files].concat();
-    change(&mut state, id, RunChange::Guard(Box::new(GuardCheck { files, ..with_id("1") })));
+    let id = unpack(&mut state, sender, folder);
     (state, id)
+}
+
+fn unpack(state: &mut State, sender: &str, folder: &str) -> EventId {
+    apply(state, [stored(sender, "all.zip", 1, 1)]);
+    let id = claimed(state, 1, 1)[0];
+    for (part, blob) in PARTS {
+        let RunChange::HoldResult { result, holders } = result(&format!("{folder}{part}"), blob) else { panic!() };
+        change(state, id, RunChange::HoldResult { result: WorkFile { account: name(sender), ..result }, holders });
+    }
+    change(state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    let files = [with_id("1").files, with_id("2").files].concat();
+    change(state, id, RunChange::Guard(Box::new(GuardCheck { files, ..with_id("1") })));
+    id
 }
 
 fn download_of(state: &State, file: &str) -> Command {
@@ -187,4 +192,36 @@ fn a_part_that_a_discarded_run_has_not_sent_can_still_be_lost() {
     apply(&mut state, [operate(id, EventAction::Discard), remove("a", "out/y")]);
     let day = report(&state);
     assert!(!day.has_open() && day.exceptions.iter().any(|one| one.kind == ExceptionKind::Deleted), "{day:?}");
+}
+
+#[test]
+fn the_parts_that_a_schedule_shares_wait_for_the_owner() {
+    let mut state = sharing(Vec::new());
+    let checks = route("b", "file.received", vec![action(ActionKind::Decompress), action(ActionKind::Guard)]);
+    let moving = vec![
+        action(ActionKind::Schedule),
+        action(ActionKind::Select),
+        step(ActionKind::Move, r#""folder":"payments""#),
+    ];
+    apply(
+        &mut state,
+        [schedule("out", vec![send(), action(ActionKind::Delete)]), checks, route("b", "file.scheduled.s", moving)],
+    );
+    let id = unpack(&mut state, "b", "");
+    ended(&mut state, id, WorkEnd::Done);
+
+    let kind = KindPattern::parse("file.scheduled.s").unwrap();
+    let firing = FireSchedule { account: name("b"), kind, firing: Firing::Now, node: NodeId(1), now_ms: CREATED_MS };
+    apply(&mut state, [Command::Routes(firing)]);
+    let id = claimed(&mut state, 1, 1)[0];
+    let files = PARTS.map(|(part, blob)| (path(part), BlobId(blob))).to_vec();
+    for (step, one) in [(1, RunChange::Select { files, adds: false }), (2, place(&["payments/x", "payments/y"], true))]
+    {
+        let Command::Runs(ChangeRun(command)) = change_of(&state, id, one) else { unreachable!() };
+        apply(&mut state, [Command::Runs(ChangeRun(ChangeRun { step, ..command }))]);
+    }
+    ended(&mut state, id, WorkEnd::Done);
+    finish(&mut state, "x", End::Paid);
+    finish(&mut state, "y", End::Deleted);
+    assert!(is_skipped(&state));
 }
