@@ -259,7 +259,7 @@ pub(crate) fn settle_item(state: &mut State, before: &State, settled: &FileItem)
     let planned = overwrites.as_deref().unwrap_or_default();
     if overwritten_digests(before, state, item).iter().any(|lost| !planned.contains(lost)) {
         let reason = format!(
-            "{item} was changed by hand after the file was compared with it, or its groups or members were: apply the file again"
+            "{item} was changed by hand after the file was compared with it, or its groups or members have changed: apply the file again"
         );
         return Err(BatchRefused { reason }.into());
     }
