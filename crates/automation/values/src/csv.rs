@@ -106,10 +106,14 @@ impl<'a> CsvRows<'a> {
         Ok(found.is_none().then_some(ReadError::File { position, problem: ReadProblem::UnclearDelimiter }))
     }
 
-    /// The commas of a header are no decimal separators.
-    fn accept_commas_in_header(&mut self) -> Result<(), ReadError> {
-        let line = self.text.peek()?.split(|byte| is_break(*byte)).next().unwrap_or_default();
-        if !self.is_delimiter_given && line.contains(&b',') && delimiter_of(line, false) == Some(b',') {
+    /// Call this if the next line needs several columns. Its commas are then no decimal separators, unless semicolons follow.
+    fn accept_commas(&mut self) -> Result<(), ReadError> {
+        let mut lines = self.text.peek()?.split(|byte| is_break(*byte)).filter(|line| !line.is_empty());
+        let has_commas =
+            lines.next().is_some_and(|line| line.contains(&b',') && delimiter_of(line, false) == Some(b','));
+        let has_semicolons =
+            lines.take(TITLE_ROWS_MAX).any(|line| delimiter_of(line, true) == Some(b';') && line.contains(&b';'));
+        if !self.is_delimiter_given && has_commas && !has_semicolons {
             self.delimiter = b',';
         }
         Ok(())
@@ -131,7 +135,7 @@ impl<'a> CsvRows<'a> {
         let mut closest: Option<(usize, ReadError)> = None;
         loop {
             let unclear = self.choose_delimiter()?;
-            self.accept_commas_in_header()?;
+            self.accept_commas()?;
             let mut row = Row::empty();
             self.read_row(&mut row)?;
             let texts = texts_of(&row);
@@ -180,6 +184,8 @@ impl<'a> CsvRows<'a> {
         } else {
             if fields.is_empty() {
                 self.choose_delimiter_below_title()?;
+            } else if fields.iter().any(|field| matches!(**field, RowField::Span(start, _) if start > 0)) {
+                self.accept_commas()?;
             }
             if has_header {
                 self.next(&mut header)?;

@@ -25,6 +25,8 @@ pub(crate) struct WidthSearch {
     suspect: Option<Suspect>,
     /// The first entry whose amount and next fields read like the groups of `5,250.00`.
     split: Option<ReadPosition>,
+    /// The first entry that may be split, but need not be.
+    doubtful: Option<ReadPosition>,
     /// Another entry shows that a column of numbers follows the amounts.
     has_second_figure: bool,
     /// The first row that no column of numbers explains.
@@ -55,15 +57,16 @@ fn later_groups<'a>(fields: &'a [Cow<'a, str>]) -> Option<&'a [Cow<'a, str>]> {
 
 /// Whether the text is a whole number, with or without the marks of groups that need no quotes.
 fn is_whole_number(text: &str) -> bool {
-    let mut groups = text.trim_start_matches(['-', '+']).split(['.', '\'', ' ', '\u{a0}', '\u{202f}']);
+    let mut groups = text.trim_start_matches(['-', '+']).split(['.', '\'', '\u{2019}', ' ', '\u{a0}', '\u{202f}']);
     groups.next().is_some_and(|first| has_digits(first, 1..=usize::MAX)) && groups.all(|group| has_digits(group, 3..=3))
 }
 
 /// The second field, if the first two read like `2.000,75`.
 fn later_decimals<'a>(fields: &'a [Cow<'a, str>]) -> Option<&'a str> {
     let [units, decimals, ..] = fields else { return None };
-    let decimals = decimals.trim_end_matches(['-', '+']);
-    (is_whole_number(units) && has_digits(decimals, 1..=2)).then_some(decimals)
+    // A sign or a currency may follow.
+    let decimals = decimals.trim_end_matches(|one: char| !one.is_ascii_digit());
+    (is_whole_number(units) && has_digits(decimals, 1..=4)).then_some(decimals)
 }
 
 /// Whether only one of the row's first columns begins with a space, as in `Smith, John`.
@@ -88,8 +91,11 @@ impl WidthSearch {
         let fields = texts.get(column..).filter(|_| may_be_cut(row, column)).unwrap_or_default();
         let groups = later_groups(fields);
         let decimals = later_decimals(fields).filter(|_| row.has_decimal_comma);
-        // A single zero changes no amount, and proves no column either.
-        if groups.is_some() || decimals.is_some_and(|digits| digits != "0") {
+        // A single zero changes no amount, and more than two digits may be a code. Neither proves a column.
+        if decimals.is_some_and(|digits| digits.len() > 2) {
+            self.doubtful.get_or_insert(row.position);
+        }
+        if groups.is_some() || decimals.is_some_and(|digits| digits != "0" && digits.len() < 3) {
             let first = *self.split.get_or_insert(row.position);
             if groups.into_iter().flatten().any(|group| group.len() > 2 && group.starts_with('0')) {
                 self.evident.get_or_insert((first, ReadProblem::SplitAmount));
@@ -147,7 +153,10 @@ impl WidthSearch {
         // If all entries are split alike, none is wider.
         let split = self.split.filter(|_| !self.has_second_figure).map(|position| (position, ReadProblem::SplitAmount));
         let Some((position, problem)) = wider.or(self.evident.clone()).or(split) else {
-            self.split.into_iter().for_each(|position| remarks.add(RowRemark::PossiblySplit, position));
+            self.split
+                .or(self.doubtful)
+                .into_iter()
+                .for_each(|position| remarks.add(RowRemark::PossiblySplit, position));
             return Ok(());
         };
         if !remarks.is_lenient {

@@ -180,6 +180,7 @@ fn an_unquoted_decimal_comma_fails_although_the_row_is_no_wider() {
         ("a=sum(b)", "Ann,\"10,50\",rent\nBob,2000,75\n"),
         ("a=sum(b)", "Ann,2000,0\nBob,2.000,5\n"),
         ("a=sum(b)", "Ann,10,rent\nBob,5,250.00\n"),
+        ("a=sum(b)", "Bob,2000,75 EUR\n"),
         ("a=sum(b[c=EUR])", "Ann,\"10,50\",EUR,rent\nBob,1.250.000,00,EUR\n"),
     ] {
         let file = format!("a,b,c,d\n{rows}");
@@ -188,6 +189,8 @@ fn an_unquoted_decimal_comma_fails_although_the_row_is_no_wider() {
     }
     check(CSV, "comma", "a=sum(b)", "a,b,c\nAnn,\"10,50\",05\nBob,2000,05\n", "2010.50");
     check(CSV, "comma", "a=sum(b)", "a,b,c\nAnn,1500,0\nBob,2000,978\n", "3500");
+    check(CSV, "comma", "a=sum(3[1=D])", "H,20270104\nD,Bob,\"1250,50\"\nT,1\n", "1250.50");
+    check(CSV, "comma", "a=sum(2[1=D])", "Statement, January\nD;1250,50\n", "1250.50");
 }
 
 #[test]
