@@ -3,7 +3,7 @@
 
 use super::addressee::Addressee;
 use super::exception::ExceptionKind;
-use super::fact::{ClosureKind, Contest, ContestKind, Fact, FactKind, Handover};
+use super::fact::{ClosureKind, Contest, ContestKind, Fact, FactKind, Handover, Occasion};
 use super::ledger::{FileLedger, ReceiverCopy};
 use super::obligation::{Discharge, Obligation};
 use super::recording::note_late_row;
@@ -16,25 +16,32 @@ fn denies(fact: &Fact, attempt: DeliveryId) -> bool {
     matches!(&fact.kind, FactKind::Denied(id) if id.event == attempt.event && id.step == attempt.step)
 }
 
-/// An attempt of the old cluster.
-pub(crate) struct LateAttempt {
-    pub(crate) destination: Addressee,
-    /// `None` if the step has several destinations.
-    pub(crate) step: Option<u32>,
-}
-
-/// Each of several destinations has an event of its own.
-fn single_step(run: EventId, id: DeliveryId) -> Option<u32> {
-    (id.event == run).then_some(id.step)
-}
-
 impl Transfer {
-    /// The attempts that may have arrived after this time.
-    pub(crate) fn attempts_after(&self, at_ms: u64) -> Vec<LateAttempt> {
+    /// Whether this row of the old cluster shows the contested delivery as one of its own that it has not begun since this time.
+    /// Any other destination may be another way to a receiver that it has served.
+    pub(crate) fn has_left_out(&self, contest: &Contest, since_ms: u64) -> bool {
+        let ledger = FileLedger::of(self.facts(), u64::MAX);
+        let is_planned = |one: &Obligation<'_>| {
+            *one.destination == contest.destination
+                && one.run() == Some(contest.run)
+                && one.occasion != Occasion::Failure
+        };
+        let mut late =
+            ledger.copies.iter().filter(|copy| copy.at_ms > since_ms || copy.is_vouched).map(|copy| copy.handover);
+        let is_other_delivery = |one: &Handover| {
+            let is_of_step = one.id.event == contest.id.event && one.id.step == contest.id.step;
+            one.run == contest.run && !one.is_fallback && !is_of_step && one.destination != contest.destination
+        };
+        matches!(contest.destination, Addressee::Site(_))
+            && ledger.obligations.iter().any(is_planned)
+            && !self.has_restarted_after(contest.run, since_ms)
+            && late.all(is_other_delivery)
+    }
+
+    /// Whether a step after `on-failure` may have delivered the file since this time.
+    pub(crate) fn has_fallback_since(&self, since_ms: u64) -> bool {
         let copies = FileLedger::of(self.facts(), u64::MAX).copies;
-        let late = copies.iter().filter(|copy| copy.at_ms > at_ms || copy.is_vouched).map(|copy| copy.handover);
-        late.map(|one| LateAttempt { destination: one.destination.clone(), step: single_step(one.run, one.id) })
-            .collect()
+        copies.iter().any(|copy| copy.at_ms >= since_ms && copy.handover.is_fallback)
     }
 
     /// One contest for each destination to which this cluster itself has sent the file since its recovery. The recovery's doubt about an
@@ -73,13 +80,6 @@ pub(crate) fn note_contests(state: &mut State, file: TransferId, contests: &[Con
 }
 
 impl Contest {
-    /// One step may reach its receiver through another site after a recovery.
-    pub(crate) fn may_repeat(&self, other: &LateAttempt) -> bool {
-        other.destination == self.destination
-            || other.destination == Addressee::Undecided
-            || (other.step.is_some() && other.step == single_step(self.run, self.id))
-    }
-
     /// The obligation under which the contest is listed; `None` if the other exceptions show the conflict already. `later` are the facts
     /// that follow it.
     pub(super) fn unlisted_in<'a>(&self, ledger: &'a FileLedger<'a>, later: &[Fact]) -> Option<&'a Obligation<'a>> {

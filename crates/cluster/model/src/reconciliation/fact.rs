@@ -79,8 +79,8 @@ pub(crate) enum PartNews {
 pub(crate) struct Contest {
     pub(super) kind: ContestKind,
     /// The new cluster's run, and its last attempt.
-    pub(super) run: EventId,
-    pub(super) id: DeliveryId,
+    pub(crate) run: EventId,
+    pub(crate) id: DeliveryId,
     pub(crate) destination: Addressee,
 }
 

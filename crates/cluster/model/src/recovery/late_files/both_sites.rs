@@ -198,6 +198,11 @@ impl Sites<'_> {
         row.is_some_and(|row| !row.runs_doubted_since(self.old.promotion.left_ms + 1).is_empty())
     }
 
+    /// Whether the old site was lost during an attempt, which has left no trace in the file's row.
+    pub(super) fn was_interrupted_at_old(&self, transfer: TransferId) -> bool {
+        self.old.deliveries_of(transfer).iter().any(|one| one.state == LateDeliveryState::OutcomeUnknown)
+    }
+
     /// Whether the new site has left out a held delivery of the file that the old site had not begun.
     pub(super) fn has_skipped_delivery(&self, transfer: TransferId) -> bool {
         let Some(row) = self.new.transfers.get(&transfer) else { return false };

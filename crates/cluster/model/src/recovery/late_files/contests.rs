@@ -6,32 +6,36 @@ use super::old_site::OldSiteState;
 use super::progress::LateDeliveryState;
 use super::tables::LateRemark;
 use crate::ids::TransferId;
-use crate::reconciliation::{Addressee, ContestKind, LateAttempt};
+use crate::queue::EventRecord;
+use crate::reconciliation::{Addressee, Contest, ContestKind};
+use crate::routes::Step;
 
 impl OldSiteState {
-    /// The attempts that may have arrived since the sites parted; `None` if the records show none.
-    fn late_attempts(&self, id: TransferId) -> Option<Vec<LateAttempt>> {
-        let mut attempts = self.state.transfers.get(&id)?.attempts_after(self.promotion.left_ms);
-        // An attempt that the site had not finished has left no fact.
-        for event in self.runs.get(id).iter().filter_map(|event| self.state.queue.events().get(event)) {
-            let deliveries = self.deliveries_in_run(event, id);
-            for one in deliveries.iter().filter(|one| one.state == LateDeliveryState::OutcomeUnknown) {
-                let index = one.step - 1;
-                let destinations = match event.delivery() {
-                    Some(origin) => vec![origin.destination.clone().into()],
-                    None => Addressee::all_of(&self.state, &event.account, event.route.steps.get(index as usize)?),
-                };
-                let step = event.delivery().is_none().then_some(index);
-                attempts.extend(destinations.into_iter().map(|destination| LateAttempt { destination, step }));
+    /// Whether the event may have been carrying out the contested delivery, or another way to its receiver. That leaves no fact.
+    fn may_have_begun(&self, event: &EventRecord, id: TransferId, contest: &Contest) -> bool {
+        let is_contested = |step: u32| match event.delivery() {
+            Some(origin) => {
+                event.id == contest.id.event || Addressee::from(origin.destination.clone()) == contest.destination
             }
-        }
-        (!attempts.is_empty()).then_some(attempts)
+            None => step == contest.id.step || event.route.steps[..step as usize].contains(&Step::OnFailure),
+        };
+        let deliveries = self.deliveries_in_run(event, id);
+        let mut unknown = deliveries.iter().filter(|one| one.state == LateDeliveryState::OutcomeUnknown);
+        unknown.any(|one| event.run_id() != contest.run || is_contested(one.step - 1))
+    }
+
+    /// Whether the records prove that the site has served only other destinations of the same run.
+    fn has_left_out(&self, id: TransferId, contest: &Contest) -> bool {
+        let mut events = self.runs.get(id).iter().filter_map(|event| self.state.queue.events().get(event));
+        self.is_complete
+            && self.state.transfers.get(&id).is_some_and(|row| row.has_left_out(contest, self.promotion.left_ms))
+            && !events.any(|event| self.may_have_begun(event, id, contest))
     }
 }
 
 impl Sites<'_> {
     /// `twin` is the new site's transfer of the file, which is `id` itself unless the file was sent again. Drops the remark about a
-    /// double delivery if each site has provably served other destinations.
+    /// double delivery if the sites have provably divided the destinations of one run between them.
     pub(super) fn contests(
         &self,
         id: TransferId,
@@ -44,27 +48,14 @@ impl Sites<'_> {
             remarks.contains(&LateRemark::RefusedAtOldSite).then_some(ContestKind::Refused)?
         };
         let row = self.new.transfers.get(&twin).filter(|_| self.new.formats().has(crate::Feature::BalancedDays))?;
-        let mut contests = row.attempts_since(self.promoted_ms(), kind, |event| self.is_own_event(event));
-        let earlier = self.old.late_attempts(id).filter(|_| kind == ContestKind::Sent && !contests.is_empty());
-        if let Some(earlier) = earlier {
-            let has_only_sites = contests.iter().all(|one| matches!(one.destination, Addressee::Site(_)));
-            contests.retain(|one| earlier.iter().any(|other| one.may_repeat(other)));
-            if contests.is_empty() && has_only_sites && self.has_same_run(id, twin) {
+        let since_ms = self.promoted_ms();
+        let mut contests = row.attempts_since(since_ms, kind, |event| self.is_own_event(event));
+        if kind == ContestKind::Sent && !contests.is_empty() && id == twin && !row.has_fallback_since(since_ms) {
+            contests.retain(|one| row.has_restarted_after(one.run, since_ms) || !self.old.has_left_out(id, one));
+            if contests.is_empty() {
                 remarks.retain(|remark| *remark != LateRemark::DeliveredAtBothSites);
             }
         }
         (!contests.is_empty()).then_some(LateEffect::Contests { file: twin, contests })
-    }
-
-    /// Whether both clusters have worked on one run with the same steps, so that two deliveries of it have two receivers.
-    fn has_same_run(&self, id: TransferId, twin: TransferId) -> bool {
-        let rows = self.old.state.transfers.get(&id).zip(self.new.transfers.get(&id));
-        let left_ms = self.old.promotion.left_ms;
-        id == twin
-            && self.old.is_complete
-            && rows.is_some_and(|(old, new)| {
-                old.event == new.event
-                    && old.event.is_some_and(|run| [old, new].iter().all(|row| !row.has_restarted_after(run, left_ms)))
-            })
     }
 }

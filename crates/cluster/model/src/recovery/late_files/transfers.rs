@@ -147,8 +147,7 @@ impl Planner<'_> {
             remarks.extend(sites.has_same_bytes(id).then_some(LateRemark::SameBytes));
             remarks.extend(sites.judged_twice.contains(&id).then_some(LateRemark::JudgedAtBothSites));
         }
-        // An attempt that a crash has interrupted leaves only a fact.
-        if has_news || sites.has_doubt_at_old(id) {
+        if has_news || sites.has_doubt_at_old(id) || sites.was_interrupted_at_old(id) {
             self.guard_against_repetition(id, successor, &mut effects, &mut remarks);
         }
         self.hold_copies(id, successor, &remarks, &mut effects);

@@ -42,3 +42,15 @@ fn a_discarded_attempt_of_the_old_site_stays_unknown_beside_the_new_sites_delive
     assert!(matches!(&reasons[..], [reason] if reason.contains("may have arrived twice")), "{reasons:?}");
     assert_eq!(unknown_outcomes(&sites.new), reasons);
 }
+
+#[test]
+fn an_attempt_during_which_the_old_site_was_lost_is_named() {
+    let (mut sites, event) = parted(vec![send_to_bank()]);
+    sends(&mut sites.old, event, &[(0, InDoubt)]);
+    answers(&mut sites.new, event, ResolveAnswer::DoItAgain);
+    sends(&mut sites.new, event, &[(0, Delivered)]);
+    ended(&mut sites.new, event, WorkEnd::Done);
+
+    assert_eq!(sites.restore().remarks, [("pay".to_owned(), LateRemark::DeliveredAtBothSites)]);
+    assert_eq!(unknown_outcomes(&sites.new).len(), 1);
+}
