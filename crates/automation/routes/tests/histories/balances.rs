@@ -164,9 +164,9 @@ impl World {
             } else {
                 // A recovery may also have undone a wrong answer.
                 let forgotten = self.ledger.forgotten_arrivals(file, receiver);
-                // Each site may have released an upload to its readers, who know its name by then.
+                // A release may offer an upload that the other site has offered too. The readers know its name by then.
                 let releases = self.ledger.file(file).causes.iter().filter(|one| **one == Cause::One(Verb::Release));
-                let reopened = if self.setup.flow == Flow::SharedUploads { releases.skip(1).count() } else { 0 };
+                let reopened = if self.setup.flow == Flow::SharedUploads { releases.count() } else { 0 };
                 // A person may confirm a delivery that the other site has on record, or has ordered again.
                 let confirmed = settled().filter(|one| one.is_confirmed).count();
                 reported <= arrived + renewed + confirmed + kept + reopened

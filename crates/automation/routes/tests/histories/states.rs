@@ -26,10 +26,14 @@ impl World {
     fn is_wrongly_processed(&self, file: FileNumber, row: &Transfer) -> bool {
         let has_mark =
             self.state.undelivered(row).is_some() || row.awaited_run().is_some() || row.continued_by().is_some();
+        // Late files cannot bring the end of a run whose records were erased.
+        let known = self.ledger.file(file);
+        let is_unrecorded = known.is_erased && known.causes.contains(&Cause::Recovery);
         row.standing().state == TransferState::Processed
             && !has_mark
+            && !is_unrecorded
             && !self.awaits_schedule(file)
-            && self.ledger.file(file).is_submitted
+            && known.is_submitted
             && self.setup.flow.receivers().iter().any(|receiver| !self.ledger.counts_as_arrived(file, *receiver))
     }
 

@@ -122,9 +122,10 @@ impl<'a> SenderEntry<'a> {
     pub(super) fn may_repeat(&self, state: &State, way: WayIn) -> bool {
         let is_by_sender = self.is_by_sender(state);
         let was_readable = is_by_sender && state.gate.has_passed_guard(self.file.transfer);
-        let may_be_lost = state.transfer(self.file.transfer).is_none_or(|row| row.mark() == Some(&Undelivered::Gone));
+        let is_lost = state.transfer(self.file.transfer).map(|row| row.mark() == Some(&Undelivered::Gone));
         (is_by_sender && self.is_on_record(state))
-            || (was_readable && may_be_lost)
+            || (was_readable && is_lost.is_none())
+            || (is_lost == Some(true) && self.is_counted(state))
             || (self.is_payment(state) && self.has_had_name_there(state, was_readable))
             || self.precedes_step(state, way)
     }

@@ -1,6 +1,6 @@
 //! Second names and second copies in shared folders.
 
-use super::{LATE_FILES, RESTORE, SAVE, breaks_no_rule, twin, world_of};
+use super::{LATE_FILES, PATH, RESTORE, SAVE, breaks_no_rule, twin, world_of};
 use crate::action::{
     Action, Administration, OperatorAction, PartnerAction, Recovery, Target, Upload, Verb, Waiver, Way, WayBack,
 };
@@ -58,6 +58,19 @@ fn an_upload_that_the_old_site_has_lost_unread_is_skipped_although_its_row_is_go
     let lower = Action::Administrator(Administration::LowerLimits);
     let before = [upload(1, Sender::South), SAVE, upload(2, Sender::South), lower, Action::Work];
     for action in [&before[..], &[upload(3, Sender::North), RESTORE, LATE_FILES]].concat() {
+        world.act(action);
+    }
+    world.finish();
+    assert_eq!(world.ledger.violations, []);
+}
+
+#[test]
+fn a_file_whose_copy_was_overwritten_before_its_guard_does_not_enter_the_share() {
+    let mut world = World::new(Setup { has_answers: true, ..world_of(Flow::SharedUploads).setup });
+    let upload = Upload { file: 1, sender: Sender::North, path: "check/a_7_x", contents: 1, way: Way::Direct };
+    let copy = Action::Partner(PartnerAction::Copy { file: 1, to: PATH });
+    let moved = Action::Partner(PartnerAction::Move { file: 1, to: "in/b_7_x" });
+    for action in [Action::Partner(PartnerAction::Upload(upload)), Action::Work, copy, twin(2), moved] {
         world.act(action);
     }
     world.finish();
