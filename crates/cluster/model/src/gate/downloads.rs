@@ -1,6 +1,8 @@
 //! A member's checked file that the owner of a shared folder downloads and clears away, instead of leaving it to a run.
 
-use super::parts::{PartFate, is_in_run, note_lost_part, note_moved_part, settle_parts};
+use super::parts::{
+    PartFate, is_awaited_by_owner, is_in_run, is_taken_in_parts, note_lost_part, note_moved_part, settle_parts,
+};
 use super::verdicts::mark_if_uncollected;
 use super::{awaits_owner, has_entered_share, has_gone_beyond_shares};
 use crate::expectations::ResumedDownloads;
@@ -125,7 +127,9 @@ pub(crate) fn follow_download(state: &mut State, download: &Activity) {
 /// Follows a partner's rename of a file, or of its folder.
 pub(crate) fn note_filing(state: &mut State, account: &AccountName, from: &FilePath, to: &FilePath, file: &FileRecord) {
     note_moved_part(state, account, from, to, file);
-    if state.partners.groups().is_empty() || awaits_owner(state, account, to, file.transfer) {
+    let is_awaited_part =
+        || is_taken_in_parts(state, file.transfer) && is_awaited_by_owner(state, account, to, file.transfer);
+    if state.partners.groups().is_empty() || awaits_owner(state, account, to, file.transfer) || is_awaited_part() {
         return;
     }
     // The owner, in contrast, may claim a file by a rename, and download it afterwards.

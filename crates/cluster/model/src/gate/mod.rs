@@ -108,8 +108,8 @@ pub(crate) use lost_periods::{
     may_doubt_run, note_abandoned_run, note_late_twin, note_refetched_file, note_run_by_name,
 };
 pub(crate) use old_fetches::{may_repeat_old_fetch, note_old_fetch, note_uncertain_download};
-pub(crate) use part_runs::follow_parts;
-pub(crate) use parts::{has_waiting_part, note_selected_parts};
+pub(crate) use part_runs::{follow_parts, note_passed_parts};
+pub(crate) use parts::{has_waiting_part, mark_for_parts, note_selected_parts};
 pub(crate) use places::note_places;
 pub(crate) use refusals::has_failed_to_send;
 pub(crate) use sender_entries::SenderEntry;
@@ -117,8 +117,9 @@ pub(crate) use shared_uploads::{
     is_release_outdated, note_readable_upload, note_unread_upload, unread_upload, unshared_upload,
 };
 pub(crate) use shares::{
-    awaited_sharing, awaits_guard, check_large_folder_in_share, check_name_in_share, collectable_twin, doubt_in_share,
-    has_entered_share, has_entered_share_in, note_collectable_repetition, note_collectable_twin, note_doubt_in_share,
+    awaited_sharing, awaits_guard, awaits_own_guard, check_large_folder_in_share, check_name_in_share,
+    collectable_twin, doubt_in_share, has_entered_share, has_entered_share_in, note_collectable_repetition,
+    note_collectable_twin, note_doubt_in_share,
 };
 pub(crate) use standing::{Bar, note_results, note_selection};
 pub(crate) use uploads::{begin_upload, forget_upload};

@@ -3,23 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::later_runs::awaits_owner;
-use super::parts::{Fates, PartFate, is_awaited_by_owner, settle_parts};
-use super::shares::has_entered_share_in;
+use super::parts::{Fates, PartFate, is_awaited_by_owner, is_taken_in_parts, settle_parts};
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::{EventEnd, EventRecord};
 use crate::routes::{Step, passing_steps};
 use crate::runs::{self, DeliveryState, WorkFile};
 use crate::state::State;
-use crate::{Feature, transfers};
+use crate::{reconciliation, transfers};
 
 /// Call this when a run that has selected files ends, before its end is recorded.
 pub(crate) fn follow_parts(state: &mut State, event: &EventRecord, end: EventEnd) {
     if event.file().is_some() || event.delivery().is_some() {
         return;
     }
-    if end == EventEnd::Completed && passing_steps(&event.route.steps).next().is_none() {
-        note_passed_parts(state, event);
+    if end == EventEnd::Completed {
+        note_passed_parts(state, event, &state.runs.work_files(event));
     }
     let mut files = transfers::transfers_of_run(state, event);
     files.retain(|file| state.gate.follows_parts(*file));
@@ -34,28 +33,31 @@ pub(crate) fn follow_parts(state: &mut State, event: &EventRecord, end: EventEnd
     files.into_iter().for_each(|file| forget_unawaited_parts(state, file));
 }
 
-/// Records the parts that the run has guarded or shared, and has left to a further run.
-fn note_passed_parts(state: &mut State, event: &EventRecord) {
-    let is_passed_on = |WorkFile { account, file }: &WorkFile| {
-        let is_new = match state.gate.fate_of(file.transfer, file.blob) {
-            None => event.route.has_guard(),
-            Some(fate) => fate == PartFate::Selected && has_entered_share_in(state, file.transfer, event.id),
-        };
-        is_new
-            && state.gate.is_guarded(file.transfer)
-            && !state.gate.is_in_one_piece(file.transfer)
+/// Records the parts that a schedule has made, moved or copied, and leaves to a further run.
+pub(crate) fn note_passed_parts(state: &mut State, event: &EventRecord, files: &[WorkFile]) {
+    if event.file().is_some() || passing_steps(&event.route.steps).next().is_some() {
+        return;
+    }
+    let is_passed_on = |WorkFile { account, file }: &&WorkFile| {
+        is_taken_in_parts(state, file.transfer)
+            && state.gate.fate_of(file.transfer, file.blob).is_none()
             && runs::is_in_folder(state, account, &file.path, file.blob)
             && is_awaited_by_owner(state, account, &file.path, file.transfer)
     };
-    if !state.formats().has(Feature::BalancedDays) {
-        return;
-    }
     let mut passed: BTreeMap<TransferId, BTreeMap<_, _>> = BTreeMap::new();
-    for WorkFile { account, file } in state.runs.work_files(event).into_iter().filter(is_passed_on) {
+    for WorkFile { account, file } in files.iter().filter(is_passed_on).cloned() {
         passed.entry(file.transfer).or_default().insert(file.blob, (account, file.path));
     }
+    let is_kept = |one: &runs::Original| runs::is_in_folder(state, &event.account, &one.path, one.blob);
+    let keeps_original = !passed.is_empty() && state.runs.originals(event).iter().any(is_kept);
     for (file, names) in passed {
+        // An original that stays in its folder could be unpacked again, under other names.
+        let is_split = names.len() > 1 && !keeps_original;
+        if is_split {
+            reconciliation::note_parts_in_folders(state, file);
+        }
         state.gate.change_standing(file, |row| {
+            row.is_split |= is_split;
             row.parts.extend(names.keys().map(|blob| (*blob, PartFate::Awaited)));
             row.awaited_names.extend(names);
         });
@@ -121,15 +123,24 @@ fn note_clean_up(state: &mut State, event: &EventRecord, files: &[TransferId]) {
         let is_present = runs::is_in_folder(state, account, &path, blob);
         names.entry(blob).or_default().extend(is_present.then_some(path));
     }
-    // Any other step may have left a copy or a result for a later run.
-    let only_deletes =
-        steps.iter().all(|step| matches!(step.kind(), "schedule" | "select" | "when" | "notify" | "delete"));
+    // A copy or a result may be waiting for a later run.
+    let has_copies = steps.iter().any(|step| step.kind() == "copy");
+    let is_on_its_way = |one: &WorkFile| {
+        runs::is_in_folder(state, account, &one.file.path, one.file.blob)
+            && is_awaited_by_owner(state, account, &one.file.path, one.file.transfer)
+    };
+    let passed_on: BTreeSet<_> =
+        state.runs.work_files(event).into_iter().filter(is_on_its_way).map(|one| one.file.transfer).collect();
     let mut settled = Fates::new();
     for (file, blob, fate) in open {
         let Some(paths) = names.get(&blob) else { continue };
         if fate == PartFate::Downloaded && !paths.iter().any(|path| awaits_owner(state, account, path, file)) {
             settled.entry(file).or_default().push((blob, PartFate::Taken));
-        } else if fate == PartFate::Awaited && only_deletes && paths.is_empty() {
+        } else if fate == PartFate::Awaited
+            && !has_copies
+            && !passed_on.contains(&file)
+            && !paths.iter().any(|path| is_awaited_by_owner(state, account, path, file))
+        {
             settled.entry(file).or_default().push((blob, PartFate::Lost));
         }
     }

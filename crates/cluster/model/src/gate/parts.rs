@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::Gate;
-use super::later_runs::{awaits_owner, has_gone_beyond_shares, is_awaited_at};
+use super::later_runs::{has_gone_beyond_shares, is_awaited_at};
 use crate::files::FileRecord;
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::EventRecord;
 use crate::reconciliation::PartNews;
-use crate::routes::passing_steps;
+use crate::routes::{passing_steps, wait_for_run};
 use crate::runs::{self, WorkFile};
 use crate::state::State;
 use crate::transfers::{self, MarkChange, Undelivered};
@@ -57,13 +57,21 @@ impl Gate {
     pub(crate) fn is_taken(&self, file: TransferId, contents: BlobId) -> bool {
         self.fate_of(file, contents) == Some(PartFate::Taken)
     }
+}
 
-    /// The mark of a file that has lost parts.
-    pub(crate) fn mark_for_parts(&self, file: TransferId) -> Option<Undelivered> {
-        let lost = self.parts_of(file).filter(|(_, fate)| *fate == PartFate::Lost).count();
-        let is_partial = lost < self.parts_of(file).count();
-        (lost > 0).then_some(if is_partial { Undelivered::PartGone } else { Undelivered::Gone })
-    }
+/// The mark of a file that has lost parts.
+pub(crate) fn mark_for_parts(state: &State, file: TransferId) -> Option<Undelivered> {
+    let gate = &state.gate;
+    gate.parts_of(file).find(|(_, fate)| *fate == PartFate::Lost)?;
+    // If no run has listed the parts, each remaining entry may be one.
+    let is_unlisted = |blob: BlobId| {
+        gate.fate_of(file, blob).is_none()
+            && state.has_live_contents(blob)
+            && gate.standings.get(&file).is_some_and(|row| row.awaited_names.is_empty())
+    };
+    let is_partial =
+        gate.parts_of(file).any(|(_, fate)| fate != PartFate::Lost) || gate.contents_of(file).any(is_unlisted);
+    Some(if is_partial { Undelivered::PartGone } else { Undelivered::Gone })
 }
 
 pub(super) fn has_parts(state: &State, file: TransferId) -> bool {
@@ -71,13 +79,18 @@ pub(super) fn has_parts(state: &State, file: TransferId) -> bool {
         && state.formats().has(Feature::BalancedDays)
 }
 
-fn follows_archive(state: &State, file: TransferId) -> bool {
-    state.gate.follows_parts(file) && !state.gate.is_in_one_piece(file)
+/// Whether the file is a guarded archive that no run has delivered as a whole.
+pub(super) fn is_taken_in_parts(state: &State, file: TransferId) -> bool {
+    state.gate.standings.get(&file).is_some_and(|row| row.is_guarded && row.has_parts)
+        && state.formats().has(Feature::BalancedDays)
+        && (state.gate.follows_parts(file) || !has_gone_beyond_shares(state, file))
 }
 
-/// Whether a run of the account, or of the owner of its shared folder, is set up to take the file under this name.
+/// Whether a run of the account, or of the owner of its shared folder, is set up to take a part with this name.
 pub(super) fn is_awaited_by_owner(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
-    is_awaited_at(state, account, path, file) || awaits_owner(state, account, path, file)
+    let at = state.place(account, path.as_str());
+    is_awaited_at(state, account, path, file)
+        || FilePath::parse(&at.path).is_ok_and(|path| wait_for_run(state, &at.owner, &path).is_some())
 }
 
 /// Whether a part still lies in a folder, and waits for its run.
@@ -99,13 +112,23 @@ fn has_part_on_its_way(state: &State, owner: &AccountName, file: TransferId) -> 
     selected.any(|(blob, _)| is_in_run(state, owner, blob) || !has_gone_beyond_shares(state, file))
 }
 
+fn has_unsettled_part(state: &State, file: TransferId) -> bool {
+    let mut fates = state.gate.parts_of(file);
+    fates.all(|(_, fate)| fate == PartFate::Lost)
+        || (!reconciliation::has_delivery(state, file)
+            && state
+                .gate
+                .parts_of(file)
+                .any(|(blob, fate)| fate == PartFate::Selected && state.has_live_contents(blob)))
+}
+
 /// Gives the file the mark that its lost parts call for, unless its present mark has another cause.
 fn update_mark(state: &mut State, file: TransferId) {
     let row = state.transfer(file);
     let present = row.and_then(|row| row.mark()).cloned();
     let is_free = present.is_none() || row.is_some_and(|row| row.awaited_run().is_some());
     let is_of_parts = matches!(present, Some(Undelivered::Gone | Undelivered::PartGone));
-    match state.gate.mark_for_parts(file) {
+    match mark_for_parts(state, file) {
         Some(mark) if (is_free || is_of_parts) && present.as_ref() != Some(&mark) => {
             let is_in_doubt = mark == Undelivered::Gone && super::verdicts::is_in_doubt(state, file);
             let mark = if is_in_doubt { Undelivered::GoneInDoubt } else { mark };
@@ -127,7 +150,9 @@ pub(super) fn settle_parts(state: &mut State, owner: &AccountName, file: Transfe
     if has_waiting_part(state, file) || has_part_on_its_way(state, owner, file) {
         return;
     }
-    match state.gate.mark_for_parts(file) {
+    match mark_for_parts(state, file) {
+        // The parts that a discarded run has sent, and those without a fate, may still wait for a schedule.
+        Some(Undelivered::PartGone) if has_unsettled_part(state, file) => return,
         Some(Undelivered::PartGone) => return reconciliation::note_last_part(state, file),
         Some(_) => return,
         None => {}
@@ -174,51 +199,58 @@ pub(super) fn note_parts(state: &mut State, event: &EventRecord, stranded: &BTre
         row.awaited_names = names.filter(|(blob, _)| parts.contains_key(blob)).collect();
         row.parts.extend(parts.into_iter().map(|(blob, fate)| (blob, known.get(&blob).copied().unwrap_or(fate))));
     });
-    if state.gate.mark_for_parts(file).is_some() {
+    if mark_for_parts(state, file).is_some() {
         update_mark(state, file);
     }
     true
 }
 
-/// Records the parts that a run has selected in order to deliver or to share them.
+/// Records the parts that a run has selected for a delivery. Those that it is going to share begin without a fate.
 pub(crate) fn note_selected_parts(state: &mut State, event: &EventRecord, step: u32, files: &[WorkFile]) {
-    let is_part = |one: &&WorkFile| {
-        !state.gate.is_in_one_piece(one.file.transfer)
-            && state.gate.fate_of(one.file.transfer, one.file.blob).is_some()
-            && (event.route.delivers_after(state, step as usize)
-                || event.route.sharing_of(state, &one.account, &one.file.path).is_some())
-    };
-    let mut selected = Fates::new();
-    for WorkFile { file, .. } in files.iter().filter(is_part) {
-        selected.entry(file.transfer).or_default().push((file.blob, PartFate::Selected));
+    let mut selected: BTreeMap<TransferId, Vec<&WorkFile>> = BTreeMap::new();
+    for one in files.iter().filter(|one| is_taken_in_parts(state, one.file.transfer)) {
+        selected.entry(one.file.transfer).or_default().push(one);
     }
-    for (file, fates) in selected {
-        state.gate.set_fates(file, &fates);
+    for (file, mut parts) in selected {
+        let delivers = event.route.delivers_after(state, step as usize);
+        parts.retain(|one| delivers || event.route.sharing_of(state, &one.account, &one.file.path).is_some());
+        state.gate.change_standing(file, |row| {
+            for blob in parts.iter().map(|one| one.file.blob) {
+                row.parts.remove(&blob);
+                row.parts.extend(delivers.then_some((blob, PartFate::Selected)));
+            }
+        });
         update_mark(state, file);
     }
 }
 
 /// The fate of a part that loses this name. `None` if that is the same as before.
 fn fate_after_loss(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> Option<PartFate> {
-    let next = match state.gate.fate_of(file.transfer, file.blob)? {
-        PartFate::Awaited => PartFate::Lost,
-        PartFate::Downloaded => PartFate::Taken,
+    let is_awaited = is_awaited_by_owner(state, account, path, file.transfer);
+    let next = match state.gate.fate_of(file.transfer, file.blob) {
+        None if is_awaited => PartFate::Lost,
+        Some(PartFate::Awaited) => PartFate::Lost,
+        Some(PartFate::Downloaded) => PartFate::Taken,
         _ => return None,
     };
-    let was_needed =
-        is_awaited_by_owner(state, account, path, file.transfer) || reconciliation::has_one_reference(state, file.blob);
     let owner = state.owner_of(account, path.as_str());
     let is_selected = [account, &owner].into_iter().any(|one| is_in_run(state, one, file.blob));
-    (was_needed && !is_selected).then_some(next)
+    ((is_awaited || reconciliation::has_one_reference(state, file.blob)) && !is_selected).then_some(next)
 }
 
-/// Whether the fates of the file's parts, and not the rules for whole files, decide the effect of losing this name.
-fn is_decided_by_fate(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
-    match state.gate.fate_of(file.transfer, file.blob) {
-        // No run awaits this entry of the archive.
-        None => follows_archive(state, file.transfer) && !is_awaited_by_owner(state, account, path, file.transfer),
-        Some(PartFate::Selected) => has_gone_beyond_shares(state, file.transfer),
-        Some(_) => !state.gate.is_refused(file.transfer),
+/// Whether the fates of the file's parts, and not the rules for whole files, decide the effect of losing these contents.
+fn is_decided_by_fate(state: &State, file: &FileRecord) -> bool {
+    let id = file.transfer;
+    match state.gate.fate_of(id, file.blob) {
+        _ if state.gate.is_refused(id) => false,
+        // The end of the upload's own run looks for its parts.
+        None => {
+            let is_running =
+                state.transfer(id).and_then(|row| row.event).is_some_and(|run| state.queue.events().contains(&run));
+            is_taken_in_parts(state, id) && !is_running && file.fetched_ms.is_none()
+        }
+        Some(PartFate::Selected) => has_gone_beyond_shares(state, id),
+        Some(_) => true,
     }
 }
 
@@ -226,7 +258,7 @@ fn is_decided_by_fate(state: &State, account: &AccountName, path: &FilePath, fil
 pub(super) fn note_lost_parts(state: &mut State, account: &AccountName, files: &mut Vec<(FilePath, &FileRecord)>) {
     let Some(owner) = files.first().map(|(path, _)| state.owner_of(account, path.as_str())) else { return };
     let mut fates = Fates::new();
-    for (path, file) in files.extract_if(.., |(path, file)| is_decided_by_fate(state, account, path, file)) {
+    for (path, file) in files.extract_if(.., |(_, file)| is_decided_by_fate(state, file)) {
         if let Some(fate) = fate_after_loss(state, account, &path, file) {
             fates.entry(file.transfer).or_default().push((file.blob, fate));
         }
@@ -236,12 +268,11 @@ pub(super) fn note_lost_parts(state: &mut State, account: &AccountName, files: &
 
 /// Follows the loss of one name. Returns whether the fates have decided its effect.
 pub(super) fn note_lost_part(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
-    if !state.gate.follows_parts(file.transfer) {
+    if !is_decided_by_fate(state, file) {
         return false;
     }
-    let mut files = vec![(path.clone(), file)];
-    note_lost_parts(state, account, &mut files);
-    files.is_empty()
+    note_lost_parts(state, account, &mut vec![(path.clone(), file)]);
+    true
 }
 
 /// Follows a rename. A sender may take a part in its own folder away from the schedule, until a later selection finds it again.

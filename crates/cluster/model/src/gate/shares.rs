@@ -207,6 +207,13 @@ pub(crate) fn awaits_guard(
     awaits_name || guarded_routes(state, owner).any(|route| route.selects_for_guard(&path, file.is_imported()))
 }
 
+/// Whether a run of the account is going to take the file to its first guard.
+pub(crate) fn awaits_own_guard(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
+    !is_shared(file)
+        && !state.gate.is_guarded(file)
+        && guarded_routes(state, account).any(|route| route.selects_for_guard(path, false))
+}
+
 fn guarded_routes<'a>(state: &'a State, account: &'a AccountName) -> impl Iterator<Item = &'a Route> {
     all_routes_of(state, account).filter(|route| route.has_guard() && !crate::routes::rests(state, account, route))
 }

@@ -161,11 +161,16 @@ pub(crate) fn withdraw_file(state: &mut State, account: &AccountName, path: &Fil
 
 /// Marks a guarded file that loses the name under which a schedule was going to find it. A selection under another name ends the mark.
 pub(crate) fn note_lost_name(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) {
-    if settle_by_download(state, account, path, file) || note_lost_part(state, account, path, file) {
+    if settle_by_download(state, account, path, file) {
         return;
     }
-    crate::reconciliation::note_lost_name(state, account, file);
-    mark_if_awaited(state, account, &[(path.clone(), file)], &Undelivered::Gone);
+    let is_part = note_lost_part(state, account, path, file);
+    if !super::has_waiting_part(state, file.transfer) {
+        crate::reconciliation::note_lost_name(state, account, file);
+    }
+    if !is_part {
+        mark_if_awaited(state, account, &[(path.clone(), file)], &Undelivered::Gone);
+    }
 }
 
 /// Whether a guarded file is unfinished, and may have been delivered without a record.

@@ -39,10 +39,11 @@ fn change(state: &mut State, account: &AccountName, file: TransferId, update: im
     }
 }
 
-/// Whether a later run is set up to deliver the file, or to bring it into a shared folder. `finished` has just done its work on the file.
+/// Whether a later run is set up to guard or deliver the file, or to bring it into a shared folder. `finished` has just done its work on the file.
 pub(super) fn has_later_run(state: &State, one: &WorkFile, finished: Option<&Route>) -> bool {
     let path = &one.file.path;
     wait_for_run(state, &one.account, path).is_some()
+        || gate::awaits_own_guard(state, &one.account, path, one.file.transfer)
         || gate::awaited_sharing(state, &one.account, one.file.transfer, std::slice::from_ref(path), finished).is_some()
 }
 
@@ -81,8 +82,9 @@ pub(crate) fn note_selection(state: &mut State, event: &EventRecord, step: u32, 
         change(state, &event.account, one.file.transfer, |state, row| {
             let is_guarded = event.route.has_guard() || state.gate.is_guarded(one.file.transfer);
             let shares = is_guarded && event.route.sharing_of(state, &event.account, &one.file.path).is_some();
-            // The guard of a shared folder's owner makes a member's file readable.
-            let admits = event.route.has_guard() && row.account != event.account;
+            // The guard of a shared folder's owner makes a member's file readable, and a first guard may be all that a file awaits.
+            let admits =
+                event.route.has_guard() && (row.account != event.account || !state.gate.is_guarded(one.file.transfer));
             *row.work.runs.entry(event.id).or_default() |= delivers || shares || admits;
         });
     }

@@ -51,15 +51,16 @@ pub(crate) fn note_download_by_owner(state: &mut State, file: TransferId) {
     }
 }
 
+/// Whether some destination counts as having got the file.
+pub(crate) fn has_delivery(state: &State, file: TransferId) -> bool {
+    let row = state.transfer(file);
+    row.is_some_and(|row| FileLedger::of(row.facts(), u64::MAX).obligations.iter().any(Obligation::is_delivered))
+}
+
 /// Ends the waits of a file whose parts have all been taken or lost.
 pub(crate) fn note_last_part(state: &mut State, file: TransferId) {
     let Some(row) = state.transfer(file).filter(|_| is_recording(state)) else { return };
-    let ledger = FileLedger::of(row.facts(), u64::MAX);
-    let is_collected = ledger.awaits_mailbox();
-    // The parts that a discarded run has sent still wait for the schedule to finish with them.
-    if !is_collected && !ledger.obligations.iter().any(Obligation::is_delivered) {
-        return;
-    }
+    let is_collected = FileLedger::of(row.facts(), u64::MAX).awaits_mailbox();
     let rest = FactKind::ended(Affected::Waiting, ClosureKind::Void, "", Vec::new());
     let facts = is_collected.then_some(FactKind::Readable).into_iter().chain([rest]);
     record(state, facts.map(|fact| (vec![file], fact)).collect());

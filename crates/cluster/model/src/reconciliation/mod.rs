@@ -45,9 +45,9 @@ mod values;
 pub use addressee::Addressee;
 pub use amount::Amount;
 pub(crate) use collections::{
-    is_left_to, note_download_by_owner, note_last_part, note_new_name, note_uncollected, uploader_of,
+    has_delivery, is_left_to, note_download_by_owner, note_last_part, note_new_name, note_uncollected, uploader_of,
 };
-pub(crate) use contests::{LateAttempt, note_contests};
+pub(crate) use contests::note_contests;
 pub(crate) use endings::{
     has_one_reference, note_end, note_last_reference, note_left_out, note_lost_name, note_lost_selections, note_mark,
     note_part, note_run_state, note_takeover, note_unmet_condition,
@@ -61,7 +61,9 @@ pub(crate) use handovers::{note_calls, note_denial, note_doubts, note_finished_f
 pub(crate) use hold_mails::note_hold_mail;
 pub use hold_mails::recorded_hold_mails;
 pub(crate) use late_receipts::{LATE_REFUSAL, has_made_up_for_refusals, late_refusals, note_late_receipt};
-pub(crate) use plans::{note_final_name, note_new_row, note_own_plan, note_plan, note_restart, note_split};
+pub(crate) use plans::{
+    note_final_name, note_new_row, note_own_plan, note_parts_in_folders, note_plan, note_restart, note_split,
+};
 pub use questions::may_ask_again;
 pub use reconciler::{EXCEPTIONS_MAX, Reconciler, Reconciliation, ReconciliationScope};
 pub(crate) use recording::{Authorship, note_late_row, with_author};

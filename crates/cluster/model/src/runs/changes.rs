@@ -337,6 +337,9 @@ fn place_files(
         placed.push(one);
     }
     transfers::note_placed(state, event.id, &placed);
+    if !moves {
+        gate::note_passed_parts(state, event, &placed);
+    }
     let positions = (0_u32..).filter(|position| !left_out.contains_key(position));
     reconciliation::note_publication(state, event, step, positions.zip(&placed));
     remember_placements(state, event, &placed, if moves { Placement::Moved } else { Placement::Copied });

@@ -147,7 +147,7 @@ pub(crate) fn clear_marks_of_selected(state: &mut State, event: &EventRecord, st
         if state.transfer(id).is_some_and(|row| row.waits_for(event.id)) {
             return_to_log(state, id);
         }
-        if state.gate.mark_for_parts(id).is_none() {
+        if crate::gate::mark_for_parts(state, id).is_none() {
             if state.transfer(id).is_some_and(|row| row.mark() == Some(&Undelivered::Gone)) {
                 crate::reconciliation::note_part(state, id, crate::reconciliation::PartNews::Found);
             }

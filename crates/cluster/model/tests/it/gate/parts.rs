@@ -36,6 +36,11 @@ fn unpacked(sender: &str) -> (State, EventId) {
 fn unpack(state: &mut State, sender: &str, folder: &str) -> EventId {
     apply(state, [stored(sender, "all.zip", 1, 1)]);
     let id = claimed(state, 1, 1)[0];
+    split_and_guard(state, id, sender, folder);
+    id
+}
+
+fn split_and_guard(state: &mut State, id: EventId, sender: &str, folder: &str) {
     for (part, blob) in PARTS {
         let RunChange::HoldResult { result, holders } = result(&format!("{folder}{part}"), blob) else { panic!() };
         change(state, id, RunChange::HoldResult { result: WorkFile { account: name(sender), ..result }, holders });
@@ -43,7 +48,6 @@ fn unpack(state: &mut State, sender: &str, folder: &str) -> EventId {
     change(state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
     let files = [with_id("1").files, with_id("2").files].concat();
     change(state, id, RunChange::Guard(Box::new(GuardCheck { files, ..with_id("1") })));
-    id
 }
 
 fn download_of(state: &State, file: &str) -> Command {
@@ -224,4 +228,41 @@ fn the_parts_that_a_schedule_shares_wait_for_the_owner() {
     finish(&mut state, "x", End::Paid);
     finish(&mut state, "y", End::Deleted);
     assert!(is_skipped(&state));
+}
+
+#[test]
+fn a_part_that_no_run_has_listed_is_lost_if_a_schedule_would_have_taken_it() {
+    for first in ["x", "y"] {
+        let (mut state, id) = unpacked("b");
+        apply(&mut state, [schedule("other", vec![send()])]);
+        ended(&mut state, id, WorkEnd::Done);
+        answered(&mut state);
+        apply(&mut state, [schedule("out", vec![send(), action(ActionKind::Delete)])]);
+        let ends = if first == "x" {
+            [("x", End::Paid), ("y", End::Deleted)]
+        } else {
+            [("y", End::Deleted), ("x", End::Paid)]
+        };
+        ends.into_iter().for_each(|(part, end)| finish(&mut state, part, end));
+        assert!(is_skipped(&state), "{first}");
+        assert!(report(&state).exceptions.iter().any(|one| one.kind == ExceptionKind::Deleted), "{first}");
+    }
+}
+
+#[test]
+fn the_parts_that_a_schedule_has_unpacked_are_paid_one_by_one_and_answered() {
+    let mut state = cluster(Vec::new());
+    let unpacking = schedule("in", vec![action(ActionKind::Decompress), action(ActionKind::Guard)]);
+    let select = step(ActionKind::Select, r#""folder":"out""#);
+    let paying = route("a", "file.scheduled.pay", vec![action(ActionKind::Schedule), select, send()]);
+    apply(&mut state, [unpacking, paying, answer_route("a"), stored("a", "in/all.zip", 1, 1)]);
+    let id = run_with(&mut state, "in/all.zip");
+    split_and_guard(&mut state, id, "a", "out/");
+    ended(&mut state, id, WorkEnd::Done);
+    apply(&mut state, [schedule("out", vec![send(), action(ActionKind::Delete)])]);
+    assert_eq!(answered(&mut state), []);
+
+    PARTS.iter().for_each(|(part, _)| finish(&mut state, part, End::Paid));
+    assert_eq!(answered(&mut state), [Accepted]);
+    assert_eq!(report(&state).exceptions, []);
 }
