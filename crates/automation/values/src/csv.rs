@@ -14,7 +14,7 @@ use crate::text::{Text, is_blank, is_break};
 use crate::{COLUMNS_MAX, ROW_BYTES_MAX, ReadError, ReadPosition, ReadProblem};
 
 /// The comma comes last, because it may be a decimal separator.
-const DELIMITERS: &[u8] = b";\t|,";
+pub(crate) const DELIMITERS: &[u8] = b";\t|,";
 const TITLE_ROWS_MAX: usize = 50;
 
 pub(crate) struct CsvRows<'a> {
@@ -111,8 +111,8 @@ impl<'a> CsvRows<'a> {
         let mut lines = self.text.peek()?.split(|byte| is_break(*byte)).filter(|line| !line.is_empty());
         let has_commas =
             lines.next().is_some_and(|line| line.contains(&b',') && delimiter_of(line, false) == Some(b','));
-        let has_semicolons =
-            lines.take(TITLE_ROWS_MAX).any(|line| delimiter_of(line, true) == Some(b';') && line.contains(&b';'));
+        let is_first = |line: &[u8]| line.iter().find(|byte| b";,".contains(byte)) == Some(&b';');
+        let has_semicolons = lines.take(TITLE_ROWS_MAX).any(is_first);
         if !self.is_delimiter_given && has_commas && !has_semicolons {
             self.delimiter = b',';
         }

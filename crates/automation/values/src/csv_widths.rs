@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 use std::ops::RangeInclusive;
 
-use crate::csv::{column_of, texts_of};
+use crate::csv::{DELIMITERS, column_of, texts_of};
 use crate::csv_shifts::is_figure;
 use crate::remarks::{RowRemark, RowRemarks};
 use crate::rows::{Row, RowSource};
@@ -61,11 +61,26 @@ fn is_whole_number(text: &str) -> bool {
     groups.next().is_some_and(|first| has_digits(first, 1..=usize::MAX)) && groups.all(|group| has_digits(group, 3..=3))
 }
 
+/// Drops the sign or the currency that may follow an amount.
+fn without_unit(text: &str) -> &str {
+    let number = text.trim_end_matches(|one: char| one.is_ascii_uppercase());
+    let number = if text.len() - number.len() == 3 { number } else { text };
+    number.trim_end_matches(['-', '+', ' ', '\u{a0}', '€', '$', '£'])
+}
+
+/// Whether the sum's condition would choose the row if its first field were split at another delimiter.
+fn is_chosen_with_other_delimiter(first: &str, source: &RowSource) -> bool {
+    DELIMITERS.iter().any(|other| {
+        let fields: Vec<_> = first.split(char::from(*other)).map(|field| field.trim().trim_matches('"')).collect();
+        fields.len() > source.span().map_or(1, |(column, _)| column.max(1))
+            && source.required_texts().all(|(start, test)| fields.get(start).is_some_and(|text| test.is_equal(text)))
+    })
+}
+
 /// The second field, if the first two read like `2.000,75`.
 fn later_decimals<'a>(fields: &'a [Cow<'a, str>]) -> Option<&'a str> {
     let [units, decimals, ..] = fields else { return None };
-    // A sign or a currency may follow.
-    let decimals = decimals.trim_end_matches(|one: char| !one.is_ascii_digit());
+    let decimals = without_unit(decimals);
     (is_whole_number(units) && has_digits(decimals, 1..=4)).then_some(decimals)
 }
 
@@ -91,7 +106,7 @@ impl WidthSearch {
         let fields = texts.get(column..).filter(|_| may_be_cut(row, column)).unwrap_or_default();
         let groups = later_groups(fields);
         let decimals = later_decimals(fields).filter(|_| row.has_decimal_comma);
-        // A single zero changes no amount, and more than two digits may be a code. Neither proves a column.
+        // A single zero changes no amount, and more than two digits may be a code. Only four of them prove a column.
         if decimals.is_some_and(|digits| digits.len() > 2) {
             self.doubtful.get_or_insert(row.position);
         }
@@ -100,7 +115,7 @@ impl WidthSearch {
             if groups.into_iter().flatten().any(|group| group.len() > 2 && group.starts_with('0')) {
                 self.evident.get_or_insert((first, ReadProblem::SplitAmount));
             }
-        } else if decimals.is_none() {
+        } else if decimals.is_none_or(|digits| digits.len() > 3) {
             self.has_second_figure |= texts.get(column + 1).is_some_and(|text| is_figure(text));
         }
         let mut shifts = 1..texts.len().saturating_sub(column);
@@ -109,8 +124,15 @@ impl WidthSearch {
 
     /// A shift may also have moved the field that the sum's condition tests.
     pub(crate) fn add_unchosen(&mut self, row: &Row, source: &RowSource) {
-        let Some((column, _)) = source.span().filter(|_| source.required_texts().next().is_some()) else { return };
+        if source.required_texts().next().is_none() {
+            return;
+        }
         let texts = texts_of(row);
+        if !row.quoted.contains(&0) && texts.first().is_some_and(|first| is_chosen_with_other_delimiter(first, source))
+        {
+            self.evident.get_or_insert((row.position, ReadProblem::OtherDelimiter));
+        }
+        let Some((column, _)) = source.span() else { return };
         let is_chosen_after = |shift: usize| {
             source.required_texts().all(|(start, test)| {
                 // No delimiter can move the first column.
@@ -120,7 +142,7 @@ impl WidthSearch {
         };
         let is_unmet = !is_chosen_after(0);
         let is_tested_behind = source.required_texts().any(|(start, _)| start > column);
-        let is_amount = |at: usize| texts.get(at).is_some_and(|text| is_figure(text));
+        let is_amount = |at: usize| texts.get(at).is_some_and(|text| is_figure(without_unit(text)));
         let has_amount = |shift: usize| is_amount(column + shift) || (is_tested_behind && is_amount(column));
         // An amount and its currency may be followed by another pair.
         let is_second_pair = |shift: usize| {
@@ -136,10 +158,9 @@ impl WidthSearch {
         let shift = shifts.find(|shift| is_chosen_after(*shift) && has_amount(*shift));
         keep_wider(&mut self.suspect, row, shift);
         let pieces = shift.filter(|_| may_be_cut(row, column)).and_then(|shift| texts.get(column..=column + shift));
-        if pieces
-            .and_then(<[_]>::split_last)
-            .is_some_and(|(last, others)| is_figure(last) && others.iter().all(|text| is_whole_number(text)))
-        {
+        if pieces.and_then(<[_]>::split_last).is_some_and(|(last, others)| {
+            is_figure(without_unit(last)) && others.iter().all(|text| is_whole_number(text))
+        }) {
             self.evident.get_or_insert((row.position, ReadProblem::SplitAmount));
         }
         if shift == Some(1) && source.required_texts().any(|(start, _)| has_divided_text(row, start + 1)) {
