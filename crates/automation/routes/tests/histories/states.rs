@@ -28,7 +28,7 @@ impl World {
             self.state.undelivered(row).is_some() || row.awaited_run().is_some() || row.continued_by().is_some();
         // Late files cannot bring the end of a run whose records were erased.
         let known = self.ledger.file(file);
-        let is_unrecorded = known.is_erased && known.causes.contains(&Cause::Recovery);
+        let is_unrecorded = known.is_erased && !self.past.old_sites.is_empty();
         row.standing().state == TransferState::Processed
             && !has_mark
             && !is_unrecorded

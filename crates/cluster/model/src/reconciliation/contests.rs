@@ -38,6 +38,22 @@ impl Transfer {
             && late.all(is_other_delivery)
     }
 
+    /// The deliveries of an interrupted step that this cluster has ended without an arrival, a doubt or an answer.
+    pub(crate) fn ended_unasked(&self, run: EventId, id: DeliveryId, only: Option<&Addressee>) -> Vec<Contest> {
+        let is_unasked = |one: &&Obligation<'_>| {
+            one.run() == Some(run)
+                && only.map_or(one.work == Some((run, id.step)), |destination| destination == one.destination)
+                && matches!(one.end, Some((_, Discharge::Ended(..))))
+                && !one.is_doubted
+                && !self.facts().iter().any(|fact| denies(fact, id))
+        };
+        let ledger = FileLedger::of(self.facts(), u64::MAX);
+        let ended = ledger.obligations.iter().filter(is_unasked);
+        ended
+            .map(|one| Contest { kind: ContestKind::Interrupted, run, id, destination: one.destination.clone() })
+            .collect()
+    }
+
     /// Whether a step after `on-failure` may have delivered the file since this time.
     pub(crate) fn has_fallback_since(&self, since_ms: u64) -> bool {
         let copies = FileLedger::of(self.facts(), u64::MAX).copies;
@@ -85,7 +101,7 @@ impl Contest {
     pub(super) fn unlisted_in<'a>(&self, ledger: &'a FileLedger<'a>, later: &[Fact]) -> Option<&'a Obligation<'a>> {
         let mut there = ledger.obligations.iter().filter(|one| *one.destination == self.destination);
         let is_listed = match self.kind {
-            ContestKind::Sent => {
+            ContestKind::Sent | ContestKind::Interrupted => {
                 there.clone().filter_map(Obligation::exception_kind).any(|kind| kind <= ExceptionKind::OutcomeUnknown)
             }
             ContestKind::Refused => there.clone().filter(|one| one.run() == Some(self.run)).any(|one| {
@@ -103,6 +119,10 @@ impl Contest {
             ContestKind::Sent => (
                 ExceptionKind::OutcomeUnknown,
                 "both the old and the new cluster have tried to deliver the file, so it may have arrived twice: ask the receiver",
+            ),
+            ContestKind::Interrupted => (
+                ExceptionKind::OutcomeUnknown,
+                "the old cluster was lost during this delivery, so the file may have arrived: ask the receiver",
             ),
             ContestKind::Refused => (
                 ExceptionKind::Rejected,

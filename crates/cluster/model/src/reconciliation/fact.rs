@@ -84,11 +84,13 @@ pub(crate) struct Contest {
     pub(crate) destination: Addressee,
 }
 
-/// What the old cluster has done with a file that the new cluster may have delivered.
+/// The old cluster's share in the conflict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum ContestKind {
     Sent,
     Refused,
+    /// The old cluster was lost during an attempt, and the new one has ended the delivery without asking.
+    Interrupted,
 }
 
 /// A twin that the file seemed to repeat, until a late receipt refused it.

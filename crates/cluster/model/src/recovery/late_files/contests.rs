@@ -6,9 +6,10 @@ use super::old_site::OldSiteState;
 use super::progress::LateDeliveryState;
 use super::tables::LateRemark;
 use crate::ids::TransferId;
-use crate::queue::EventRecord;
+use crate::queue::{EventRecord, EventState};
 use crate::reconciliation::{Addressee, Contest, ContestKind};
 use crate::routes::Step;
+use crate::transfers::DeliveryId;
 
 impl OldSiteState {
     /// Whether the event may have been carrying out the contested delivery, or another way to its receiver. That leaves no fact.
@@ -34,6 +35,26 @@ impl OldSiteState {
 }
 
 impl Sites<'_> {
+    /// The old site's attempts in flight whose deliveries a person has ended at the new site, for example by a rejection.
+    pub(super) fn interruptions(&self, id: TransferId, remarks: &mut Vec<LateRemark>) -> Option<LateEffect> {
+        let row = self.new.transfers.get(&id).filter(|_| self.new.formats().has(crate::Feature::BalancedDays))?;
+        let events = self.old.runs.get(id).iter().filter_map(|event| self.old.state.queue.events().get(event));
+        let mut contests = Vec::new();
+        for event in events.filter(|event| matches!(event.state, EventState::Leased(_))) {
+            let destination = event.delivery().map(|origin| Addressee::from(origin.destination.clone()));
+            let deliveries = self.old.deliveries_in_run(event, id);
+            for one in deliveries.iter().filter(|one| one.state == LateDeliveryState::OutcomeUnknown) {
+                let attempt = DeliveryId { event: event.id, step: one.step - 1, position: 0 };
+                contests.extend(row.ended_unasked(event.run_id(), attempt, destination.as_ref()));
+            }
+        }
+        if contests.is_empty() || remarks.contains(&LateRemark::DeliveredAtBothSites) {
+            return None;
+        }
+        remarks.push(LateRemark::InterruptedAtOldSite);
+        Some(LateEffect::Contests { file: id, contests })
+    }
+
     /// `twin` is the new site's transfer of the file, which is `id` itself unless the file was sent again. Drops the remark about a
     /// double delivery if the sites have provably divided the destinations of one run between them.
     pub(super) fn contests(

@@ -77,6 +77,8 @@ pub enum LateRemark {
     RefusedAtOldSite,
     /// The old site has begun a run again, which the new site has continued.
     RestartedAtOldSite,
+    /// The old site was lost during a delivery that the new site has ended without an answer.
+    InterruptedAtOldSite,
 }
 
 /// A change that has been made. The row outlives the transfer and its files, so that a second restore does not bring them back.

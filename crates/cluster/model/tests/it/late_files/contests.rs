@@ -54,3 +54,18 @@ fn an_attempt_during_which_the_old_site_was_lost_is_named() {
     assert_eq!(sites.restore().remarks, [("pay".to_owned(), LateRemark::DeliveredAtBothSites)]);
     assert_eq!(unknown_outcomes(&sites.new).len(), 1);
 }
+
+#[test]
+fn an_interrupted_attempt_stays_unknown_although_the_new_site_has_rejected_the_file() {
+    let mut state = cluster(vec![action(ActionKind::Hold), send_to_bank()]);
+    let event = arrives(&mut state, "pay", 1);
+    crate::holds::holds(&mut state, event, "large");
+    let mut sites = Sites::parting_at(state, &[]);
+    apply(&mut sites.old, [crate::holds::release(event, 1)]);
+    claimed(&mut sites.old, 1, 1);
+    sends(&mut sites.old, event, &[(0, InDoubt)]);
+    apply(&mut sites.new, [crate::holds::reject(event, 1)]);
+
+    assert_eq!(sites.restore().remarks, [("pay".to_owned(), LateRemark::InterruptedAtOldSite)]);
+    assert_eq!(unknown_outcomes(&sites.new).len(), 1);
+}

@@ -130,6 +130,9 @@ fn in_words(remark: LateRemark) -> (Option<RestoreResult>, String) {
         LateRemark::RestartedAtOldSite => check(
             "the old cluster has restarted a run that the new one has continued: ask each receiver whether it has the file",
         ),
+        LateRemark::InterruptedAtOldSite => check(
+            "the old cluster was lost while it delivered the file, which the new one has given up: ask the receiver",
+        ),
         LateRemark::DownloadedAtBothSites => {
             check("it was downloaded from both clusters, so ask the partner whether it was processed twice")
         }
