@@ -19,6 +19,7 @@
 //! | `shares` | twins that other accounts may have downloaded |
 //! | `later_runs` | files that await a schedule which shares them, or their shared folder's owner |
 //! | `parts`, `part_runs` | the parts of an archive that such runs, or downloads, take one by one |
+//! | `part_contents` | parts that come to a schedule again, under any name |
 //! | `lost_originals` | originals that `afterwards` must deliver although their names are gone |
 //! | `places` | paths at sites: the latest version, and the trigger that must follow |
 //! | `consent` | the effects of a release and of a rejection |
@@ -54,6 +55,7 @@ mod lost_originals;
 mod lost_periods;
 mod objection;
 mod old_fetches;
+mod part_contents;
 mod part_runs;
 mod parts;
 mod passage;

@@ -18,7 +18,7 @@ use crate::state::State;
 use crate::transfers::{self, MarkChange, Undelivered};
 use crate::{Feature, outcomes, reconciliation};
 
-/// What has become of one part. A file in one piece has a fate only after its download. A later variant is further advanced.
+/// The progress of one part. A file in one piece has a fate only after its download. A later variant is further advanced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum PartFate {
@@ -207,6 +207,7 @@ pub(super) fn note_parts(state: &mut State, event: &EventRecord, stranded: &BTre
 
 /// Records the parts that a run has selected for a delivery. Those that it is going to share begin without a fate.
 pub(crate) fn note_selected_parts(state: &mut State, event: &EventRecord, step: u32, files: &[WorkFile]) {
+    super::part_contents::note_selected_contents(state, event, step, files);
     let mut selected: BTreeMap<TransferId, Vec<&WorkFile>> = BTreeMap::new();
     for one in files.iter().filter(|one| is_taken_in_parts(state, one.file.transfer)) {
         selected.entry(one.file.transfer).or_default().push(one);

@@ -325,14 +325,14 @@ impl Judge<'_> {
         };
         if !standing.has_parts {
             state.gate.records_at(file, recipient).map(copies).sum()
-        } else if standing.is_split && self.passage.scheduled_work().is_some() {
+        } else if standing.is_split && !standing.has_repeated_part && self.passage.scheduled_work().is_some() {
             let key = DeliveryKey { file, recipient: recipient.clone(), part: self.passage.part_at(position) };
             // An unfinished run may have delivered this part under another name.
             let unfinished =
                 |record: &DeliveryRecord| if record.end == Some(RunEnd::Completed) { 0 } else { copies(record) };
             state.gate.deliveries.get(&key).map_or_else(|| self.recorded_copies(file, recipient, unfinished), copies)
         } else {
-            self.recorded_copies(file, recipient, copies)
+            self.recorded_copies(file, recipient, copies) + passage.equal_parts_before(position, standing)
         }
     }
 

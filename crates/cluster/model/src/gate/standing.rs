@@ -111,6 +111,12 @@ pub(super) struct Standing {
     /// The names under which runs await parts. A change of the schedules can end such a wait.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) awaited_names: BTreeMap<BlobId, (AccountName, FilePath)>,
+    /// The digests of the parts that schedules have selected in order to pass them on.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) selected_contents: BTreeSet<u64>,
+    /// One of them was selected again, so a new path no longer proves a new part.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) has_repeated_part: bool,
 }
 
 /// The last fields count only if one is set, so that stored snapshots keep their digests.
@@ -151,6 +157,9 @@ impl Hash for Standing {
         }
         if !self.parts.is_empty() {
             ("parts", &self.parts, &self.awaited_names).hash(hasher);
+        }
+        if !self.selected_contents.is_empty() {
+            ("selected contents", &self.selected_contents, self.has_repeated_part).hash(hasher);
         }
     }
 }

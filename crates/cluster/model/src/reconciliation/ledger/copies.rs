@@ -67,13 +67,15 @@ impl<'a> FileLedger<'a> {
     fn earlier_copies(&self, handover: &Handover, occasion: Occasion) -> u32 {
         let needs_same_source =
             matches!(handover.destination, Addressee::Webhook(_)) || (self.is_split && occasion == Occasion::Selection);
+        let is_same_part =
+            |other: &Handover| other.sha256 == handover.sha256 && !matches!(other.destination, Addressee::Webhook(_));
         let is_repeated = |copy: &&ReceiverCopy<'a>| {
             let is_of_run = copy.work.is_some_and(|(run, _)| run == handover.run);
             let is_other_branch =
                 copy.handover.is_fallback != handover.is_fallback && copy.handover.source == handover.source;
             (!is_of_run || is_other_branch || copy.handover.id == handover.id)
                 && copy.handover.destination == handover.destination
-                && (!needs_same_source || copy.handover.source == handover.source)
+                && (!needs_same_source || copy.handover.source == handover.source || is_same_part(copy.handover))
         };
         let earlier = self.copies.iter().filter(|copy| is_repeated(copy) || copy.is_other_name_of(handover));
         earlier.map(|copy| copy.count).max().unwrap_or(0)

@@ -43,7 +43,8 @@ fn unpack(state: &mut State, sender: &str, folder: &str) -> EventId {
 fn split_and_guard(state: &mut State, id: EventId, sender: &str, folder: &str) {
     for (part, blob) in PARTS {
         let RunChange::HoldResult { result, holders } = result(&format!("{folder}{part}"), blob) else { panic!() };
-        change(state, id, RunChange::HoldResult { result: WorkFile { account: name(sender), ..result }, holders });
+        let file = FileSubject { sha256: Sha256([blob as u8; 32]), ..result.file };
+        change(state, id, RunChange::HoldResult { result: WorkFile { account: name(sender), file }, holders });
     }
     change(state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
     let files = [with_id("1").files, with_id("2").files].concat();
@@ -265,4 +266,33 @@ fn the_parts_that_a_schedule_has_unpacked_are_paid_one_by_one_and_answered() {
     PARTS.iter().for_each(|(part, _)| finish(&mut state, part, End::Paid));
     assert_eq!(answered(&mut state), [Accepted]);
     assert_eq!(report(&state).exceptions, []);
+}
+
+#[test]
+fn a_paid_part_is_held_if_it_comes_back_under_another_name() {
+    let (mut state, id) = unpacked("a");
+    ended(&mut state, id, WorkEnd::Done);
+    apply(&mut state, [crate::folders::copy_in("a", "out/x", "spare")]);
+    PARTS.iter().for_each(|(part, _)| finish(&mut state, part, End::Paid));
+    answered(&mut state);
+    apply(&mut state, [relocate("a", "spare", "out/again"), schedule("out", vec![send()])]);
+    let id = run_with(&mut state, "out/again");
+    assert!(!deliver(&mut state, id));
+    assert!(reason(&state, id).contains("again"), "{}", reason(&state, id));
+    assert!(release(&mut state, id, 2) && deliver(&mut state, id));
+    assert!(report(&state).has_repetitions());
+}
+
+#[test]
+fn a_part_and_its_copy_do_not_leave_in_one_run() {
+    let (mut state, id) = unpacked("a");
+    ended(&mut state, id, WorkEnd::Done);
+    apply(&mut state, [crate::folders::copy_in("a", "out/x", "out/copy"), fire(Firing::Now)]);
+    let id = claimed(&mut state, 1, 1)[0];
+    let files = ["out/x", "out/copy"].map(|file| (path(file), BlobId(11))).to_vec();
+    let Command::Runs(ChangeRun(select)) = change_of(&state, id, RunChange::Select { files, adds: false }) else {
+        unreachable!()
+    };
+    apply(&mut state, [Command::Runs(ChangeRun(ChangeRun { step: 1, ..select }))]);
+    assert!([0, 1].into_iter().any(|position| send_file(&mut state, id, position) == STOPPED));
 }
