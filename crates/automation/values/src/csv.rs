@@ -111,8 +111,11 @@ impl<'a> CsvRows<'a> {
         let mut lines = self.text.peek()?.split(|byte| is_break(*byte)).filter(|line| !line.is_empty());
         let has_commas =
             lines.next().is_some_and(|line| line.contains(&b',') && delimiter_of(line, false) == Some(b','));
-        let is_first = |line: &[u8]| line.iter().find(|byte| b";,".contains(byte)) == Some(&b';');
-        let has_semicolons = lines.take(TITLE_ROWS_MAX).any(is_first);
+        let begins_with_semicolon = |line: &[u8]| {
+            let mut unquoted = line.split(|byte| *byte == b'"').step_by(2).flatten();
+            unquoted.find(|byte| b";,".contains(byte)) == Some(&b';')
+        };
+        let has_semicolons = lines.take(TITLE_ROWS_MAX).any(begins_with_semicolon);
         if !self.is_delimiter_given && has_commas && !has_semicolons {
             self.delimiter = b',';
         }

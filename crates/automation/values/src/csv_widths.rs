@@ -63,16 +63,23 @@ fn is_whole_number(text: &str) -> bool {
 
 /// Drops the sign or the currency that may follow an amount.
 fn without_unit(text: &str) -> &str {
-    let number = text.trim_end_matches(|one: char| one.is_ascii_uppercase());
-    let number = if text.len() - number.len() == 3 { number } else { text };
+    let number = text.trim_end_matches(char::is_alphabetic);
+    let number = if text[number.len()..].chars().count() <= 4 { number } else { text };
     number.trim_end_matches(['-', '+', ' ', '\u{a0}', '€', '$', '£'])
 }
 
-/// Whether the sum's condition would choose the row if its first field were split at another delimiter.
-fn is_chosen_with_other_delimiter(first: &str, source: &RowSource) -> bool {
-    DELIMITERS.iter().any(|other| {
-        let fields: Vec<_> = first.split(char::from(*other)).map(|field| field.trim().trim_matches('"')).collect();
-        fields.len() > source.span().map_or(1, |(column, _)| column.max(1))
+/// Whether the sum's condition would choose the row if it were split at another delimiter.
+fn is_chosen_with_other_delimiter(row: &Row, texts: &[Cow<'_, str>], source: &RowSource) -> bool {
+    let Some(own) = row.loose_delimiter else { return false };
+    let line = texts.join(&char::from(own).to_string());
+    DELIMITERS.iter().filter(|other| **other != own).any(|other| {
+        let fields: Vec<_> = line.split(char::from(*other)).map(|field| field.trim().trim_matches('"')).collect();
+        let is_entry = match source.span() {
+            Some((column, _)) => fields.get(column).is_some_and(|text| is_figure(text)),
+            None => texts.len() == 1,
+        };
+        fields.len() > 1
+            && is_entry
             && source.required_texts().all(|(start, test)| fields.get(start).is_some_and(|text| test.is_equal(text)))
     })
 }
@@ -128,8 +135,7 @@ impl WidthSearch {
             return;
         }
         let texts = texts_of(row);
-        if !row.quoted.contains(&0) && texts.first().is_some_and(|first| is_chosen_with_other_delimiter(first, source))
-        {
+        if is_chosen_with_other_delimiter(row, &texts, source) {
             self.evident.get_or_insert((row.position, ReadProblem::OtherDelimiter));
         }
         let Some((column, _)) = source.span() else { return };

@@ -181,6 +181,7 @@ fn an_unquoted_decimal_comma_fails_although_the_row_is_no_wider() {
         ("a=sum(b)", "Ann,2000,0\nBob,1500,5\n"),
         ("a=sum(b)", "Ann,10,rent\nBob,5,250.00\n"),
         ("a=sum(b)", "Bob,2000,75 EUR\n"),
+        ("a=sum(b)", "Bob,2000,75 kr\n"),
         ("a=sum(b[c=D])", "Ann,10,D,rent\nBob,2000,75 EUR,D\n"),
         ("a=sum(b[c=EUR])", "Ann,\"10,50\",EUR,rent\nBob,1.250.000,00,EUR\n"),
     ] {
@@ -193,6 +194,8 @@ fn an_unquoted_decimal_comma_fails_although_the_row_is_no_wider() {
     check(CSV, "comma", "a=sum(3[1=D])", "H,20270104\nD,Bob,\"1250,50\"\nT,1\n", "1250.50");
     check(CSV, "comma", "a=sum(b)", "a,b,c\nAnn,\"10,50\",RE1; RE2\nBob,2000,13. Gehalt\n", "2010.50");
     check(CSV, "comma", "a=sum(b)", "a,b,c\nAnn,10,4711\nBob,2000,17\n", "2010");
+    check(CSV, "comma", "a=sum(b[a=Acme])", "a;b\nAcme;10,50\nAcme, Inc;5,00\n", "10.50");
+    check(CSV, "comma", "a=sum(b)", "a,b\n\"A; B\",\"10,50\"\n", "10.50");
     check(CSV, "comma", "a=sum(2[1=D])", "Statement, January\nD;1250,50\n", "1250.50");
 }
 
@@ -201,6 +204,8 @@ fn a_row_that_another_delimiter_would_bring_into_a_sum_fails() {
     for (options, values, file) in [
         ("", "a=sum(3[1=D])|or:0", "HDR20270104\nD;Bob;1250000.50\n"),
         ("", "a=sum(3[1=D])|or:0", "H,20270104\nD;Bob;1250000,50\n"),
+        ("", "a=sum(2[3=EUR])|or:0", "Ann,10.50,EUR\nBob;1250000,50;EUR\n"),
+        ("comma", "a=sum(3[2=D])|or:0", "Statement, January\nSmith, Bob;D;1250000,50\n"),
         ("comma", "a=count([1=D])", "H,20270104\nD,Bob,\"10,50\"\n"),
     ] {
         let error = crate::reading(CSV, options, values).read(&mut file.as_bytes()).unwrap_err().to_string();

@@ -199,6 +199,10 @@ impl Objection {
                 Some(twin) => {
                     format!("{path} repeats or continues {}, and {recipient} would get both", twin.in_words())
                 }
+                None if passage.mixes_parts_of(held) => format!(
+                    "{path} would be delivered to {recipient} again, unless only other parts of its archive have arrived there: \
+                     compare the names in transfer {held}"
+                ),
                 None => format!("{path} would be delivered to {recipient} again"),
             },
             Self::UnknownCopy { file } => {

@@ -51,6 +51,13 @@ pub(super) fn note_selected_contents(state: &mut State, event: &EventRecord, ste
 }
 
 impl Passage<'_> {
+    /// Whether the gate counts the deliveries of all parts of the file against this schedule's step.
+    pub(super) fn mixes_parts_of(&self, file: TransferId) -> bool {
+        let standing = self.state.gate.standings.get(&file);
+        self.scheduled_work().is_some()
+            && standing.is_some_and(|row| row.has_parts && (row.has_repeated_part || !row.is_split))
+    }
+
     /// The earlier files of a schedule's step that are the same part as this one.
     pub(super) fn equal_parts_before(&self, position: u32, standing: &Standing) -> u32 {
         if !standing.has_repeated_part || self.scheduled_work().is_none() {

@@ -278,7 +278,7 @@ fn a_paid_part_is_held_if_it_comes_back_under_another_name() {
     apply(&mut state, [relocate("a", "spare", "out/again"), schedule("out", vec![send()])]);
     let id = run_with(&mut state, "out/again");
     assert!(!deliver(&mut state, id));
-    assert!(reason(&state, id).contains("again"), "{}", reason(&state, id));
+    assert!(reason(&state, id).contains("again, unless only other parts"), "{}", reason(&state, id));
     assert!(release(&mut state, id, 2) && deliver(&mut state, id));
     assert!(report(&state).has_repetitions());
 }
