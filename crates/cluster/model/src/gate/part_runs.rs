@@ -1,4 +1,4 @@
-//! The effect of a schedule's end on the [parts](super::parts) that it has selected, or has left.
+//! Updates the fates of an archive's [parts](super::parts) when a scheduled run ends.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -84,7 +84,7 @@ fn return_unsent_parts(state: &mut State, event: &EventRecord) {
     unsent.into_iter().for_each(|(file, fates)| state.gate.set_fates(file, &fates));
 }
 
-/// Forgets the parts that the schedules no longer select, and the names that no longer matter.
+/// Forgets the parts that no schedule selects, and keeps names only for the awaited parts.
 fn forget_unawaited_parts(state: &mut State, file: TransferId) {
     let Some(row) = state.gate.standings.get(&file) else { return };
     let mut names = row.awaited_names.clone();

@@ -114,7 +114,7 @@ pub(super) struct Standing {
     /// The digests of the parts that schedules have selected in order to pass them on.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) selected_contents: BTreeSet<u64>,
-    /// One of them was selected again, so a new path no longer proves a new part.
+    /// A part was selected twice, so a new path does not prove a new part.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) has_repeated_part: bool,
 }

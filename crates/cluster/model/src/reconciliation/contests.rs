@@ -17,8 +17,8 @@ fn denies(fact: &Fact, attempt: DeliveryId) -> bool {
 }
 
 impl Transfer {
-    /// Whether this row of the old cluster shows the contested delivery as one of its own that it has not begun since this time.
-    /// Any other destination may be another way to a receiver that it has served.
+    /// Whether the old cluster's row plans the contested delivery, and shows no attempt at it since this time.
+    /// An unplanned destination may lead to a receiver that already has the file.
     pub(crate) fn has_left_out(&self, contest: &Contest, since_ms: u64) -> bool {
         let ledger = FileLedger::of(self.facts(), u64::MAX);
         let is_planned = |one: &Obligation<'_>| {
