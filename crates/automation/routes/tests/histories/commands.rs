@@ -109,6 +109,7 @@ places! {
         // Steps that no flow has, and the receipt for a file that was sent with AS2.
         Runs(PublishFile(_)),
         Runs(ChangeRun(ChangeRun { change: HoldResult { .. } | ReleaseResults { .. } | Delete | SkipSteps, .. })),
+        Runs(ChangeRun(ChangeRun { change: NoteSources { .. }, .. })),
         Runs(ChangeRun(ChangeRun { change: Fetched { .. } | SeenAtSite { .. } | Downloading { .. }, .. })),
         Runs(ChangeRun(ChangeRun { change: ResumeFetch { .. } | MarkAtSite { .. }, .. })),
         Runs(ChangeRun(ChangeRun { change: RunChange::As2 { .. }, .. })),

@@ -93,6 +93,8 @@ pub(super) struct StepRun<'a> {
     lookups: Arc<Lookups>,
     /// The version of the site's settings with which the step has last connected.
     site_version: parking_lot::Mutex<Option<u64>>,
+    /// The held results, each with the position of its input.
+    sources: parking_lot::Mutex<Vec<(flotilla_model::BlobId, u32)>>,
 }
 
 fn listed(names: impl ExactSizeIterator<Item = impl ToString>) -> String {
@@ -114,7 +116,16 @@ impl<'a> StepRun<'a> {
         let state = steps.log.view().state;
         let files = state.runs.work_files(&work.event);
         let lookups = Arc::new(Lookups::of(&state, &work.event));
-        Self { steps, work, index, progress, files, lookups, site_version: parking_lot::Mutex::new(None) }
+        Self {
+            steps,
+            work,
+            index,
+            progress,
+            files,
+            lookups,
+            site_version: parking_lot::Mutex::new(None),
+            sources: parking_lot::Mutex::default(),
+        }
     }
 
     pub(super) async fn run(&self, step: &Step, seen: &StepWatch<'_>) -> Report {

@@ -1,7 +1,7 @@
 //! Steps that create new contents. Their libraries block, so they run on a separate thread that is connected to the file store by short
 //! queues.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
 use std::io::{self, BufWriter, Read, Seek, SeekFrom, Write};
 use std::sync::{Arc, OnceLock};
@@ -12,7 +12,7 @@ use flotilla_config::parameters::Parameters;
 use flotilla_file_space::admission::{ReplicaPlan, check_zones};
 use flotilla_file_space::new_id;
 use flotilla_files::{StoredBlob, UploadError, UploadRequest};
-use flotilla_model::{BlobId, FilePath, FileSubject, Inputs, RunChange, TransferId, WorkFile};
+use flotilla_model::{BlobId, Feature, FilePath, FileSubject, Inputs, RunChange, TransferId, WorkFile};
 use flotilla_sites::{Chunks, Source};
 use futures::StreamExt;
 use tokio::runtime::Handle;
@@ -160,6 +160,7 @@ impl StepRun<'_> {
             if let Some((blob, length)) = self.hold_result(result, room_bytes).await? {
                 room_bytes -= length;
                 sources.insert(blob, input);
+                self.sources.lock().push((blob, input as u32));
             }
         }
         let made = thread.await.map_err(StepFailure::permanent)?;
@@ -247,7 +248,19 @@ impl StepRun<'_> {
         Ok((blob, self.steps.files.upload(request, chunks).await?))
     }
 
+    /// Tells the gate which part of a received file each result is, unless its transfer shows that.
+    async fn note_sources(&self) -> Result<(), StepFailure> {
+        let results = std::mem::take(&mut *self.sources.lock());
+        let transfers: BTreeSet<_> = self.files.iter().map(|one| one.file.transfer).collect();
+        if results.len() > 1 && transfers.len() < self.files.len() && self.state().formats().has(Feature::DeliveryGate)
+        {
+            self.change(RunChange::NoteSources { results }).await?;
+        }
+        Ok(())
+    }
+
     pub(super) async fn release(&self, inputs: Inputs) -> Report {
+        self.note_sources().await?;
         self.change(RunChange::ReleaseResults { inputs }).await?;
         let place = if self.work.event.route.has_work_area() { " in the work area" } else { "" };
         Ok(format!("wrote {}{place}", self.names_now()))

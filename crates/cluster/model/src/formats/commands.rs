@@ -98,6 +98,7 @@ impl Command {
 fn feature_of_change(change: &RunChange) -> Option<Feature> {
     match change {
         RunChange::ResumeFetch { .. } => Some(Feature::SafeRecovery),
+        RunChange::NoteSources { .. } => Some(Feature::DeliveryGate),
         RunChange::MarkAtSite { .. } => Some(Feature::OutsideServers),
         RunChange::NoteUpload { .. } | RunChange::NoteMail { .. } | RunChange::NoteSideFiles { .. } => {
             Some(Feature::BalancedDays)

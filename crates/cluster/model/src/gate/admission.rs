@@ -91,6 +91,7 @@ fn departures_of(passage: &Passage<'_>, change: &RunChange) -> Vec<Departure> {
         | C::BeginUploads { .. }
         | C::NoteMail { .. }
         | C::NoteSideFiles { .. }
+        | C::NoteSources { .. }
         | C::NoteUpload { .. }
         | C::NoteFault { .. }
         | C::AtSite { .. }

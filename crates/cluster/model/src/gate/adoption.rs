@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Gate;
 use super::copies::{DeliveryKey, DeliveryRecord, RunEnd};
+use super::portion::Portion;
 use super::standing::{OpenHold, is_shared};
 use crate::guards::JudgedFile;
 use crate::ids::{EventId, TransferId};
@@ -124,10 +125,17 @@ fn adopt_guarded(state: &mut State, judged: JudgedFile) {
         let upload = crate::FileSubject { path, blob, length, sha256, transfer: id };
         crate::guards::note_lengths(state, judged.memory, [&upload].into_iter(), judged.until_ms);
     }
-    let contents = row.map(|row| contents_of(state, &row)).unwrap_or_default();
+    let contents = row.as_ref().map(|row| contents_of(state, row)).unwrap_or_default();
     let of_run = state.runs.files().get(&judged.event);
     let has_parts = contents.len() > 2 || of_run.is_some_and(|files| files.len() > 1);
+    let in_run = of_run.into_iter().flatten().filter(|one| one.file.transfer == judged.transfer);
+    let mut results: Vec<_> = contents.iter().copied().chain(in_run.map(|one| one.file.blob)).collect();
+    results.retain(|blob| has_parts && row.as_ref().is_none_or(|row| row.blob != *blob));
     state.gate.change_standing(judged.transfer, |standing| {
+        // Nothing tells how the results were made, so each counts as a part.
+        for (blob, piece) in results.iter().zip(Portion::WHOLE.cut(&vec![""; results.len()])) {
+            standing.portions.entry(*blob).or_insert(vec![piece]);
+        }
         standing.sender = Some(judged.account);
         standing.since_ms = judged.at_ms;
         standing.is_guarded = true;
@@ -165,7 +173,7 @@ fn records_of(state: &State, row: &Transfer) -> Vec<(DeliveryKey, DeliveryRecord
             end,
             is_fallback: false,
         };
-        records.push((DeliveryKey { file: row.id, recipient: delivery.destination.into(), part }, record));
+        records.push((DeliveryKey::whole(row.id, delivery.destination.into(), part), record));
     }
     records
 }

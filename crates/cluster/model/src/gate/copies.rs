@@ -8,8 +8,9 @@ use serde::{Deserialize, Serialize};
 use super::Gate;
 use super::flights::end_flights;
 use super::objection::Objection;
+use super::part_copies::digest_of_portions;
 use super::passage::{Passage, Recipient, part_of};
-
+use super::portion::Portion;
 use crate::ids::{EventId, TransferId};
 use crate::named::is_default;
 use crate::names::FilePath;
@@ -19,13 +20,32 @@ use crate::routes::{passing_steps, wait_for_run};
 use crate::runs::{DeliveryState, SendFollowUp};
 use crate::state::State;
 
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct DeliveryKey {
     pub(super) file: TransferId,
     pub(super) recipient: Recipient,
+    /// Whole, unless the file has a guard.
+    #[serde(default, with = "crate::named::only", skip_serializing_if = "is_default")]
+    pub(super) portion: Portion,
     /// See [`Passage::part_at`](super::passage::Passage::part_at).
     pub(super) part: u64,
+}
+
+/// The portion counts only if it is set, so that stored snapshots keep their digests.
+impl Hash for DeliveryKey {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (self.file, &self.recipient, self.part).hash(hasher);
+        if !self.portion.is_whole() {
+            self.portion.hash(hasher);
+        }
+    }
+}
+
+impl DeliveryKey {
+    pub(super) fn whole(file: TransferId, recipient: Recipient, part: u64) -> Self {
+        Self { file, recipient, portion: Portion::WHOLE, part }
+    }
 }
 
 /// All fields but `times` describe the last delivery.
@@ -86,7 +106,7 @@ impl DeliveryRecord {
 
 impl Gate {
     pub(super) fn records_of(&self, file: TransferId) -> impl Iterator<Item = (&DeliveryKey, &DeliveryRecord)> {
-        let first = DeliveryKey { file, recipient: Recipient::Links, part: 0 };
+        let first = DeliveryKey::whole(file, Recipient::Links, 0);
         self.deliveries.range(first..).take_while(move |(key, _)| key.file == file)
     }
 
@@ -95,8 +115,11 @@ impl Gate {
         file: TransferId,
         recipient: &Recipient,
     ) -> impl Iterator<Item = &'a DeliveryRecord> + use<'a> {
-        let key = |part| DeliveryKey { file, recipient: recipient.clone(), part };
-        self.deliveries.range(key(0)..=key(u64::MAX)).map(|(_, record)| record)
+        let first = DeliveryKey::whole(file, recipient.clone(), 0);
+        let records = self.deliveries.range(first.clone()..);
+        records
+            .take_while(move |(key, _)| key.file == file && key.recipient == first.recipient)
+            .map(|(_, record)| record)
     }
 
     /// Whether the records show that this ended event has delivered the file. Only a guarded file is sure to have records.
@@ -132,6 +155,7 @@ impl Gate {
             || row.is_withdrawn
             || !row.failed_sends.is_empty()
             || row.has_facts_of_arrival()
+            || !row.portions.is_empty()
             || row.has_unknown_deliveries;
         let is_related = !row.families.is_empty() || self.members(file).next().is_some();
         let has_deliveries = self.records_of(file).next().is_some() || self.flights_of_file(file).next().is_some();
@@ -169,29 +193,41 @@ pub(crate) fn note_late_confirmation(state: &mut State, message: &crate::As2Disp
     for &file in &message.transfers {
         if gate.is_guarded(file) && (is_uncounted || gate.records_at(file, &recipient).next().is_none()) {
             gate.change_standing(file, |row| row.has_left = true);
-            gate.add_delivery(DeliveryKey { file, recipient: recipient.clone(), part: 0 }, record.clone());
+            gate.add_delivery(DeliveryKey::whole(file, recipient.clone(), 0), record.clone());
         } else if gate.standings.contains(&file) {
             gate.change_standing(file, |row| row.failed_sends.retain(|event| *event != message.delivery.event));
         }
     }
 }
 
-/// Takes back a copy that a person has confirmed and a receipt has refused. `part` is its path in the run, if the file has several.
-pub(crate) fn note_late_refusal(
-    state: &mut State,
-    file: TransferId,
-    site: &str,
-    run: EventId,
-    part: Option<&FilePath>,
-) {
-    let gate = &mut state.gate;
-    let site = Recipient::Site(site.to_owned());
-    let is_refused = |(key, record): &(&DeliveryKey, &DeliveryRecord)| {
+/// A copy that a person has confirmed, and a receipt has refused.
+pub(crate) struct RefusedCopy<'a> {
+    pub(crate) run: EventId,
+    /// The [digest of its part](super::digest_of_part), if it has one.
+    pub(crate) source: u64,
+    /// Its path in the run, if the file has several parts.
+    pub(crate) path: Option<&'a FilePath>,
+    /// The step has sent no other part of the file.
+    pub(crate) is_alone: bool,
+}
+
+impl RefusedCopy<'_> {
+    fn may_have(&self, key: &DeliveryKey, record: &DeliveryRecord) -> bool {
+        if !key.portion.is_whole() {
+            return digest_of_portions(std::slice::from_ref(&key.portion)) == self.source;
+        }
         // The route may be gone, and with it the number of its earlier deliveries.
         let has_path = |path: &FilePath| (0..=record.step as usize).any(|earlier| part_of(earlier, path) == key.part);
-        key.recipient == site && part.is_none_or(has_path)
-    };
-    let refused = gate.records_of(file).filter(is_refused);
+        self.path.map_or(self.is_alone, has_path)
+    }
+}
+
+/// Takes the copy back. One whose record cannot be told stays, so a person decides about its next delivery.
+pub(crate) fn note_late_refusal(state: &mut State, file: TransferId, site: &str, copy: &RefusedCopy<'_>) {
+    let gate = &mut state.gate;
+    let site = Recipient::Site(site.to_owned());
+    let run = copy.run;
+    let refused = gate.records_of(file).filter(|(key, record)| key.recipient == site && copy.may_have(key, record));
     let records: Vec<_> = refused.map(|(key, record)| (key.clone(), record.clone())).collect();
     let [(key, record)] = records.as_slice() else { return };
     if record.times > 1 {
@@ -228,11 +264,7 @@ pub(crate) fn delivered_twin(
     file: TransferId,
     destination: &Addressee,
 ) -> Option<TransferId> {
-    let recipient = match destination {
-        Addressee::Site(name) => Recipient::Site(name.clone()),
-        Addressee::Account(name) => Recipient::Account(name.clone()),
-        _ => Recipient::named_by(event.route.steps.get(step as usize)?)?,
-    };
+    let recipient = Recipient::at(destination, event.route.steps.get(step as usize)?)?;
     // One command may publish two twins. The older file then counts as the first.
     let is_simultaneous = |record: &DeliveryRecord| {
         matches!(recipient, Recipient::Account(_) | Recipient::Links)

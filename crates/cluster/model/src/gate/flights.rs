@@ -151,8 +151,7 @@ impl Passage<'_> {
         if files.is_empty() && place.is_none() && recovery_ms.is_none() && upload.is_none() {
             return None;
         }
-        let part = self.part_at(key.position);
-        let records = files.into_iter().map(|file| DeliveryKey { file, recipient: recipient.clone(), part }).collect();
+        let records = files.into_iter().flat_map(|file| self.keys_at(key.position, file, recipient)).collect();
         Some((key, Flight { stage: FlightStage::Begun, records, schedule, place, recovery_ms, upload }))
     }
 }

@@ -222,8 +222,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
         shared_by_sender,
         parts,
         awaited_names,
-        selected_contents,
-        has_repeated_part,
+        portions,
         // The other site may have delivered the file in the same event.
         failed_sends: _,
     } = late;
@@ -243,8 +242,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
     for (contents, fate) in parts {
         own.parts.entry(contents).and_modify(|own| *own = fate.max(*own)).or_insert(fate);
     }
-    own.selected_contents.extend(selected_contents);
-    own.has_repeated_part |= has_repeated_part;
+    own.portions.extend(portions);
     own.has_parts |= has_parts;
     own.is_split |= is_split;
     own.has_left |= has_left;

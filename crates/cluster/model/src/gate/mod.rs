@@ -19,7 +19,7 @@
 //! | `shares` | twins that other accounts may have downloaded |
 //! | `later_runs` | files that await a schedule which shares them, or their shared folder's owner |
 //! | `parts`, `part_runs` | the parts of an archive that such runs, or downloads, take one by one |
-//! | `part_contents` | parts that come to a schedule again, under any name |
+//! | `portion`, `lineage`, `part_copies` | the share of a file that a step's result stands for, and its deliveries |
 //! | `lost_originals` | originals that `afterwards` must deliver although their names are gone |
 //! | `places` | paths at sites: the latest version, and the trigger that must follow |
 //! | `consent` | the effects of a release and of a rejection |
@@ -51,15 +51,17 @@ mod flights;
 mod follow_ups;
 mod late;
 mod later_runs;
+mod lineage;
 mod lost_originals;
 mod lost_periods;
 mod objection;
 mod old_fetches;
-mod part_contents;
+mod part_copies;
 mod part_runs;
 mod parts;
 mod passage;
 mod places;
+mod portion;
 mod refusals;
 mod ruling;
 mod sender_entries;
@@ -94,8 +96,8 @@ pub(crate) use consent::{
 };
 pub(crate) use continuations::{GrowingFile, note_detour};
 pub(crate) use copies::{
-    delivered_twin, end_run, has_delivered_all, has_finished_last_send, lacks_only_report, note_late_confirmation,
-    note_late_refusal, only_twin_at, proves_absence,
+    RefusedCopy, delivered_twin, end_run, has_delivered_all, has_finished_last_send, lacks_only_report,
+    note_late_confirmation, note_late_refusal, only_twin_at, proves_absence,
 };
 pub use downloads::depends_on_download;
 pub(crate) use downloads::{follow_download, is_read_back, note_filing};
@@ -105,11 +107,13 @@ pub use flights::left_out;
 pub(crate) use flights::{doubt_flights, end_calls, forget_places, note_arrivals, note_send_state};
 pub(crate) use late::{LateFacts, LateStanding};
 pub(crate) use later_runs::{awaits_other_owner, awaits_owner, has_gone_beyond_shares, note_stranded_upload};
+pub(crate) use lineage::{note_sources, trace_results};
 pub use lost_originals::LostOriginals;
 pub(crate) use lost_periods::{
     may_doubt_run, note_abandoned_run, note_late_twin, note_refetched_file, note_run_by_name,
 };
 pub(crate) use old_fetches::{may_repeat_old_fetch, note_old_fetch, note_uncertain_download};
+pub(crate) use part_copies::{digest_of_part, repeats_other_part};
 pub(crate) use part_runs::{follow_parts, note_passed_parts};
 pub(crate) use parts::{has_waiting_part, mark_for_parts, note_selected_parts};
 pub(crate) use places::note_places;

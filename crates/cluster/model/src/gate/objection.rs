@@ -199,10 +199,15 @@ impl Objection {
                 Some(twin) => {
                     format!("{path} repeats or continues {}, and {recipient} would get both", twin.in_words())
                 }
-                None if passage.mixes_parts_of(held) => format!(
-                    "{path} would be delivered to {recipient} again, unless only other parts of its archive have arrived there: \
-                     compare the names in transfer {held}"
-                ),
+                None if passage.state.gate.is_guarded(held)
+                    && passage.state.gate.has_portions(held)
+                    && !passage.repeats_same_portion(position, held, recipient) =>
+                {
+                    format!(
+                        "{path} may overlap with another form or part of transfer {held}, and {recipient} would get both: \
+                         compare the names in that transfer"
+                    )
+                }
                 None => format!("{path} would be delivered to {recipient} again"),
             },
             Self::UnknownCopy { file } => {

@@ -10,7 +10,7 @@ use crate::queue::{EventEnd, EventRecord};
 use crate::routes::{Step, passing_steps};
 use crate::runs::{self, DeliveryState, WorkFile};
 use crate::state::State;
-use crate::{reconciliation, transfers};
+use crate::transfers;
 
 /// Call this when a run that has selected files ends, before its end is recorded.
 pub(crate) fn follow_parts(state: &mut State, event: &EventRecord, end: EventEnd) {
@@ -48,16 +48,9 @@ pub(crate) fn note_passed_parts(state: &mut State, event: &EventRecord, files: &
     for WorkFile { account, file } in files.iter().filter(is_passed_on).cloned() {
         passed.entry(file.transfer).or_default().insert(file.blob, (account, file.path));
     }
-    let is_kept = |one: &runs::Original| runs::is_in_folder(state, &event.account, &one.path, one.blob);
-    let keeps_original = !passed.is_empty() && state.runs.originals(event).iter().any(is_kept);
     for (file, names) in passed {
-        // An original that stays in its folder could be unpacked again, under other names.
-        let is_split = names.len() > 1 && !keeps_original;
-        if is_split {
-            reconciliation::note_parts_in_folders(state, file);
-        }
         state.gate.change_standing(file, |row| {
-            row.is_split |= is_split;
+            row.is_split |= names.len() > 1;
             row.parts.extend(names.keys().map(|blob| (*blob, PartFate::Awaited)));
             row.awaited_names.extend(names);
         });

@@ -207,7 +207,6 @@ pub(super) fn note_parts(state: &mut State, event: &EventRecord, stranded: &BTre
 
 /// Records the parts that a run has selected for a delivery. Those that it is going to share begin without a fate.
 pub(crate) fn note_selected_parts(state: &mut State, event: &EventRecord, step: u32, files: &[WorkFile]) {
-    super::part_contents::note_selected_contents(state, event, step, files);
     let mut selected: BTreeMap<TransferId, Vec<&WorkFile>> = BTreeMap::new();
     for one in files.iter().filter(|one| is_taken_in_parts(state, one.file.transfer)) {
         selected.entry(one.file.transfer).or_default().push(one);

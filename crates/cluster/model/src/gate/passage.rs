@@ -11,6 +11,7 @@ use super::short_digest_of;
 use crate::ids::TransferId;
 use crate::names::FilePath;
 use crate::queue::{EventKind, EventRecord};
+use crate::reconciliation::Addressee;
 use crate::routes::{ActionKind, Destination, Step};
 use crate::runs::{DeliveryState, WorkFile};
 use crate::state::State;
@@ -31,6 +32,14 @@ pub(super) enum Recipient {
 }
 
 impl Recipient {
+    pub(super) fn at(destination: &Addressee, step: &Step) -> Option<Self> {
+        match destination {
+            Addressee::Site(name) => Some(Self::Site(name.clone())),
+            Addressee::Account(name) => Some(Self::Account(name.clone())),
+            _ => Self::named_by(step),
+        }
+    }
+
     /// `None` for `send`, `copy` and `move`, whose recipients may depend on the partner.
     pub(super) fn named_by(step: &Step) -> Option<Self> {
         Some(match step {
@@ -185,7 +194,7 @@ impl<'a> Passage<'a> {
         self.scheduled_work.get_or_init(|| self.schedule_kind().map(work)).as_ref()
     }
 
-    /// Tells the parts of one received file apart, and the steps of one route. Steps that deliver nothing may be added between two runs.
+    /// Tells the names of one received file apart, and the steps of one route. Steps that deliver nothing may be added between two runs.
     pub(super) fn part_at(&self, position: u32) -> u64 {
         let earlier = self.event.route.steps[..self.index as usize].iter().filter(|step| step.is_delivery()).count();
         part_of(earlier, &self.files[position as usize].file.path)

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::copies::{DeliveryKey, DeliveryRecord, RunEnd};
 use super::flights::LeftOut;
 use super::objection::Objection;
+use super::part_copies::PartCopies;
 use super::passage::{Departure, Passage, Recipient};
 use super::standing::{Bar, Standing};
 use super::verdicts::makes_checks;
@@ -35,6 +36,7 @@ impl Ruling {
             ahead: BTreeMap::new(),
             counted: BTreeMap::new(),
             counted_twins: BTreeMap::new(),
+            part_copies: BTreeMap::new(),
             searched_files: BTreeSet::new(),
             examined_origins: BTreeSet::new(),
             examined_aliases: BTreeSet::new(),
@@ -57,9 +59,10 @@ pub(super) struct Judge<'a> {
     pub(super) ruling: Ruling,
     /// By family: the files that leave before the present one, with their positions.
     ahead: BTreeMap<(TransferId, Recipient), BTreeMap<TransferId, Vec<u32>>>,
-    /// The recorded copies of whole files. An archive asks once for each of its entries.
+    /// The recorded copies of files without a guard. An archive asks once for each of its entries.
     counted: BTreeMap<(TransferId, Recipient), u32>,
     counted_twins: BTreeMap<(TransferId, Recipient), u32>,
+    part_copies: BTreeMap<(TransferId, Recipient), PartCopies>,
     /// The files and places whose flights have been looked at.
     searched_files: BTreeSet<(TransferId, Recipient)>,
     pub(super) searched_places: BTreeSet<crate::Sha256>,
@@ -137,11 +140,7 @@ impl Judge<'_> {
             return None;
         }
         let standing = passage.state.gate.standings.get(&files[0])?;
-        let key = DeliveryKey {
-            file: files[0],
-            recipient: departure.recipient.clone()?,
-            part: passage.part_at(departure.position),
-        };
+        let [key] = passage.keys_at(departure.position, files[0], departure.recipient.as_ref()?).try_into().ok()?;
         let record = passage.state.gate.deliveries.get(&key)?;
         // An archive of several parts may have other entries this time.
         let is_joint = standing.is_split && passage.state.runs.selected_count(passage.run.id) > passage.files.len();
@@ -316,23 +315,29 @@ impl Judge<'_> {
     fn own_copies(&mut self, position: u32, file: TransferId, standing: &Standing, recipient: &Recipient) -> u32 {
         let Passage { state, run, index, .. } = *self.passage;
         let passage = self.passage;
+        if standing.is_guarded && standing.has_parts {
+            let copies = self.part_copies.entry((file, recipient.clone()));
+            return copies.or_insert_with(|| PartCopies::of(passage, file, recipient)).count(passage, position);
+        }
+
         let copies = |record: &DeliveryRecord| match standing.is_guarded {
             _ if passage.follows_fallback(record) => record.times,
-            true if record.step == index && !standing.has_parts => record.times,
+            true if record.step == index => record.times,
             true => record.times_before(run.id),
             false if passage.end_of(record).is_some() && record.is_of_schedule(run) => record.times,
             false => 0,
         };
         if !standing.has_parts {
             state.gate.records_at(file, recipient).map(copies).sum()
-        } else if standing.is_split && !standing.has_repeated_part && self.passage.scheduled_work().is_some() {
-            let key = DeliveryKey { file, recipient: recipient.clone(), part: self.passage.part_at(position) };
+        } else if standing.is_split && passage.scheduled_work().is_some() {
+            let keys = passage.keys_at(position, file, recipient);
+            let record = keys.iter().find_map(|key| state.gate.deliveries.get(key));
             // An unfinished run may have delivered this part under another name.
             let unfinished =
                 |record: &DeliveryRecord| if record.end == Some(RunEnd::Completed) { 0 } else { copies(record) };
-            state.gate.deliveries.get(&key).map_or_else(|| self.recorded_copies(file, recipient, unfinished), copies)
+            record.map_or_else(|| self.recorded_copies(file, recipient, unfinished), copies)
         } else {
-            self.recorded_copies(file, recipient, copies) + passage.equal_parts_before(position, standing)
+            self.recorded_copies(file, recipient, copies)
         }
     }
 

@@ -111,12 +111,9 @@ pub(super) struct Standing {
     /// The names under which runs await parts. A change of the schedules can end such a wait.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) awaited_names: BTreeMap<BlobId, (AccountName, FilePath)>,
-    /// The digests of the parts that schedules have selected in order to pass them on.
+    /// Contents without an entry stand for the whole file.
     #[serde(skip_serializing_if = "is_default")]
-    pub(super) selected_contents: BTreeSet<u64>,
-    /// A part was selected twice, so a new path does not prove a new part.
-    #[serde(skip_serializing_if = "is_default")]
-    pub(super) has_repeated_part: bool,
+    pub(super) portions: BTreeMap<BlobId, Vec<super::portion::Portion>>,
 }
 
 /// The last fields count only if one is set, so that stored snapshots keep their digests.
@@ -158,8 +155,8 @@ impl Hash for Standing {
         if !self.parts.is_empty() {
             ("parts", &self.parts, &self.awaited_names).hash(hasher);
         }
-        if !self.selected_contents.is_empty() {
-            ("selected contents", &self.selected_contents, self.has_repeated_part).hash(hasher);
+        if !self.portions.is_empty() {
+            ("portions", &self.portions).hash(hasher);
         }
     }
 }
@@ -319,11 +316,16 @@ fn contents_by_file<'a>(files: impl IntoIterator<Item = &'a WorkFile>) -> BTreeM
     contents
 }
 
+/// Call this before the files get their rows.
+pub(super) fn make_room(state: &mut State, files: &[TransferId]) {
+    let added = files.iter().filter(|file| !state.gate.standings.contains(file)).count();
+    super::expire(state, EXAMINED_PER_ROW * added);
+}
+
 /// Gives each file of a run a row, and returns the files.
 pub(super) fn track(state: &mut State, event: &EventRecord) -> Vec<TransferId> {
     let files = crate::transfers::transfers_of_run(state, event);
-    let added = files.iter().filter(|file| !state.gate.standings.contains(file)).count();
-    super::expire(state, EXAMINED_PER_ROW * added);
+    make_room(state, &files);
 
     let mut contents = contents_by_file(&state.runs.work_files(event));
     let split: BTreeSet<_> = contents.iter().filter(|(_, blobs)| blobs.len() > 1).map(|(file, _)| *file).collect();

@@ -155,9 +155,9 @@ pub(super) struct Handover {
     pub(super) sha256: Sha256,
     /// The number of the step's files that belong to the transfer.
     pub(super) parts: u32,
-    /// A digest of the path in the run, or of a webhook's URL.
+    /// A digest of a guarded file's part, or else of the path in the run. That of a webhook includes its URL.
     pub(super) source: u64,
-    /// A twin that the destination had already got.
+    /// A twin that the destination had already got. The file itself stands for another of its forms or parts.
     pub(super) twin: Option<TransferId>,
     /// The step follows `on-failure`.
     pub(super) is_fallback: bool,

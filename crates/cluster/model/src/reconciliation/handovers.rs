@@ -79,13 +79,25 @@ impl<'a> DeliveringStep<'a> {
         }
         let named = Addressee::all_of(state, &event.account, step);
         let mut facts = Vec::new();
+        let mut split = BTreeSet::new();
         for &(position, placed) in listed {
             let Some(WorkFile { file, .. }) = self.files.get(position as usize) else { continue };
-            let source = if let Step::Webhook(webhook) = step { webhook.url.as_str() } else { file.path.as_str() };
+            let url = if let Step::Webhook(webhook) = step { Some(webhook.url.as_str()) } else { None };
             let receiver = placed.map(|one| vec![Addressee::Account(one.account.to_string())]);
             for destination in receiver.as_ref().unwrap_or(&named) {
                 for transfer in transfers::carried_by(state, event.id, file.transfer) {
                     let own_name = (is_call(step) || *destination == Addressee::Links).then_some(&file.path);
+                    let part = gate::digest_of_part(state, transfer, file.blob);
+                    let source = match url {
+                        Some(url) => gate::short_digest_of(url) ^ part.unwrap_or(0),
+                        None => part.unwrap_or_else(|| gate::short_digest_of(file.path.as_str())),
+                    };
+                    let is_own_twin =
+                        || gate::repeats_other_part(state, event, self.index, position, transfer, destination);
+                    let twin = gate::delivered_twin(state, event, self.index, transfer, destination);
+                    if part.is_some() && split.insert(transfer) {
+                        facts.push((vec![transfer], FactKind::Split));
+                    }
                     let handover = Handover {
                         run: event.run_id(),
                         id: DeliveryId { event: event.id, step: self.index, position },
@@ -93,8 +105,8 @@ impl<'a> DeliveringStep<'a> {
                         name: placed.map(|one| &one.file.path).or(own_name).cloned(),
                         sha256: file.sha256,
                         parts: parts.get(&file.transfer).copied().unwrap_or(1),
-                        source: gate::short_digest_of(source),
-                        twin: gate::delivered_twin(state, event, self.index, transfer, destination),
+                        source,
+                        twin: twin.or_else(|| is_own_twin().then_some(transfer)),
                         is_fallback: self.is_fallback,
                         may_be_known: self.may_be_known,
                     };

@@ -71,10 +71,9 @@ fn take_back_arrival(state: &mut State, file: TransferId, id: DeliveryId) {
     let part = paths.find(|path| gate::short_digest_of(path.as_str()) == refused.source).cloned();
     let is_part = refused.parts > 1 || row.facts().iter().any(|fact| fact.kind == FactKind::Split);
 
-    // A part whose path the row does not have keeps its record, so a person decides about its next delivery.
-    if refused.parts == 1 || part.is_some() {
-        gate::note_late_refusal(state, file, site, refused.run, part.as_ref().filter(|_| is_part));
-    }
+    let path = part.as_ref().filter(|_| is_part);
+    let copy = gate::RefusedCopy { run: refused.run, source: refused.source, path, is_alone: refused.parts == 1 };
+    gate::note_late_refusal(state, file, site, &copy);
     if let Some((other, run)) = gate::only_twin_at(state, file, site) {
         let fact = RefusedTwin { run, twin: file, destination: refused.destination.clone() };
         record(state, vec![(vec![other], FactKind::TwinRefused(Box::new(fact)))]);

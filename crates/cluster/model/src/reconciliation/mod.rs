@@ -61,9 +61,7 @@ pub(crate) use handovers::{note_calls, note_denial, note_doubts, note_finished_f
 pub(crate) use hold_mails::note_hold_mail;
 pub use hold_mails::recorded_hold_mails;
 pub(crate) use late_receipts::{LATE_REFUSAL, has_made_up_for_refusals, late_refusals, note_late_receipt};
-pub(crate) use plans::{
-    note_final_name, note_new_row, note_own_plan, note_parts_in_folders, note_plan, note_restart, note_split,
-};
+pub(crate) use plans::{note_final_name, note_new_row, note_own_plan, note_plan, note_restart, note_split};
 pub use questions::may_ask_again;
 pub use reconciler::{EXCEPTIONS_MAX, Reconciler, Reconciliation, ReconciliationScope};
 pub(crate) use recording::{Authorship, note_late_row, with_author};

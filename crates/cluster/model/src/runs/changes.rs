@@ -205,6 +205,7 @@ fn apply_run_change(
     let mut progress = state.runs.step_progress(event.id, step);
     match change {
         RunChange::HoldResult { result, holders } => hold_result(state, event.id, result, holders)?,
+        RunChange::NoteSources { results } => gate::note_sources(state, event, results)?,
         RunChange::ReleaseResults { inputs } => release_results(state, event, step, *inputs, naming)?,
         RunChange::Place { paths, .. } if renames_in_work_area(event, step) => {
             rename_in_work_area(state, event, paths)?

@@ -178,6 +178,8 @@ pub enum RunChange {
     NoteUpload { position: u32, generation: u32, is_begun: bool },
     /// The step has sent these trigger files or answers.
     NoteSideFiles { site: String, files: Vec<crate::reconciliation::SideFile> },
+    /// Gives the position of each held result's input. It is needed only if several inputs belong to one transfer.
+    NoteSources { results: Vec<(BlobId, u32)> },
     #[serde(skip)]
     Legacy(LegacyRunChange),
 }
@@ -198,6 +200,7 @@ numbered! {
         NoteMail = 30,
         NoteUpload = 31,
         NoteSideFiles = 32,
+        NoteSources = 33,
     }
     Legacy(LegacyRunChange) { NotDelivered = 6, DownloadingOne = 11, }
 }

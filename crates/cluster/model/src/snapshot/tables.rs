@@ -6,6 +6,7 @@
 //! | `named` | named fields from version 27 on, and by position before |
 //! | `edited` | named fields from version 19 on, and an [old form](HasOldForm) before |
 //! | `always_named` | named fields |
+//! | `named_with_key` | named fields, from version 42 on also in the key |
 
 use std::hash::Hash;
 use std::iter::Peekable;
@@ -21,6 +22,7 @@ use crate::state::State;
 use crate::table::{RowSlot, Table};
 
 pub(super) const NAMED_SINCE: u32 = 27;
+const NAMED_KEYS_SINCE: u32 = 42;
 
 /// A key or a row of a table.
 pub(crate) trait Stored: Clone + Hash + Serialize + DeserializeOwned {}
@@ -59,6 +61,14 @@ impl Writer<'_, '_> {
     ) -> Result<(), SnapshotError> {
         self.count(table.len() as u64)?;
         table.iter().try_for_each(|(key, row)| self.named_row(key, row))
+    }
+
+    pub(crate) fn named_with_key<K: Stored + Ord, V: Stored>(
+        &mut self,
+        table: &Table<K, V>,
+    ) -> Result<(), SnapshotError> {
+        self.count(table.len() as u64)?;
+        table.iter().try_for_each(|entry| self.named_row(&(), &entry))
     }
 
     /// For a row without a key, `key` is `()`, which takes no bytes.
@@ -117,6 +127,13 @@ impl Reader<'_, '_> {
 
     pub(crate) fn always_named<K: Stored + Ord, V: Stored>(&mut self) -> Result<Table<K, V>, SnapshotError> {
         self.table(Self::named_row)
+    }
+
+    pub(crate) fn named_with_key<K: Stored + Ord, V: Stored>(&mut self) -> Result<Table<K, V>, SnapshotError> {
+        if self.version < NAMED_KEYS_SINCE {
+            return self.always_named();
+        }
+        self.table(|reader| reader.named_row().map(|((), entry)| entry))
     }
 
     pub(crate) fn named_row<K: Stored, V: Stored>(&mut self) -> Result<(K, V), SnapshotError> {

@@ -243,6 +243,7 @@ fn steps_and_work_ends_keep_their_encoding() {
         flotilla_model::outcomes::NotifiedPerson { server: "a".to_owned(), address: "b".to_owned(), is_partner: true };
     keeps(RunChange::NoteMail { about: EventId(2), person }, "1e020161016201");
     keeps(RunChange::NoteSideFiles { site: "a".to_owned(), files: Vec::new() }, "20016100");
+    keeps(RunChange::NoteSources { results: vec![(BlobId(2), 3)] }, "21010203");
     keeps(RunChange::StartDeliveries, "18");
     keeps(RunChange::ResumeFetch { left_out: Vec::new() }, "1c00");
     let zero = Sha256([0; 32]);

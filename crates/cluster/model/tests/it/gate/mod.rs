@@ -12,6 +12,7 @@
 //! | `old_fetches` | the next version of a file that was left at its site |
 //! | `partial_deliveries` | the state of a file that was overtaken, or has reached only some destinations |
 //! | `parts` | archives whose parts are paid, downloaded or lost one by one |
+//! | `portions` | drawn copies, forms and parts of an archive |
 //! | `reconciliation` | the facts that deliveries leave, and their sum for a period |
 //! | `repetitions` | twins, and the consent that their delivery needs |
 //! | `schedules` | runs that deliver several files |
@@ -31,6 +32,7 @@ mod lost_periods;
 mod old_fetches;
 mod partial_deliveries;
 mod parts;
+mod portions;
 pub(crate) mod reconciliation;
 mod repetitions;
 mod schedules;

@@ -138,7 +138,7 @@ fn a_part_that_was_stranded_during_a_hold_stays_lost_when_the_other_is_paid() {
     ended(&mut state, id, WorkEnd::Done);
     finish(&mut state, "y", End::Paid);
     assert_eq!(answered(&mut state), [Failed]);
-    let mut state = crate::snapshots::golden_state("snapshot-v41-lost-part.bin", &state);
+    let mut state = crate::snapshots::golden_state("snapshot-v42-lost-part.bin", &state);
     assert!(state.undelivered(upload(&state)).unwrap().reason.starts_with("a part of the file"));
 
     apply(&mut state, [relocate("a", "drafts/x", "out/x")]);
@@ -278,7 +278,7 @@ fn a_paid_part_is_held_if_it_comes_back_under_another_name() {
     apply(&mut state, [relocate("a", "spare", "out/again"), schedule("out", vec![send()])]);
     let id = run_with(&mut state, "out/again");
     assert!(!deliver(&mut state, id));
-    assert!(reason(&state, id).contains("again, unless only other parts"), "{}", reason(&state, id));
+    assert!(reason(&state, id).contains("would be delivered to site again"), "{}", reason(&state, id));
     assert!(release(&mut state, id, 2) && deliver(&mut state, id));
     assert!(report(&state).has_repetitions());
 }

@@ -1,0 +1,159 @@
+//! The copies that a recipient has of a guarded file's parts. Parts are compared by their [portions](Portion), and never by their names.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use super::copies::{DeliveryKey, DeliveryRecord, RunEnd};
+use super::passage::{Passage, Recipient};
+use super::portion::Portion;
+use super::{Gate, short_digest_of};
+use crate::ids::{BlobId, TransferId};
+use crate::queue::EventRecord;
+use crate::reconciliation::Addressee;
+use crate::state::State;
+
+/// The recorded deliveries in one range of portions.
+#[derive(Clone, Copy, Default)]
+struct RecordedCopies {
+    before_run: u32,
+    by_step: u32,
+}
+
+/// The deliveries of one file to one recipient, as far as one ruling has counted them.
+pub(super) struct PartCopies {
+    file: TransferId,
+    recipient: Recipient,
+    /// The deliveries of all parts before this run. A person's consent names this number.
+    before_run: u32,
+    recorded: BTreeMap<(Portion, Portion), RecordedCopies>,
+    /// The positions of the step's files that are leaving.
+    leaving: BTreeMap<Portion, BTreeSet<u32>>,
+}
+
+impl Gate {
+    fn records_within<'a>(
+        &'a self,
+        file: TransferId,
+        recipient: &Recipient,
+        portions: Range<Portion>,
+    ) -> impl Iterator<Item = (&'a DeliveryKey, &'a DeliveryRecord)> + use<'a> {
+        let key = |portion| DeliveryKey { portion, ..DeliveryKey::whole(file, recipient.clone(), 0) };
+        self.deliveries.range(key(portions.start)..key(portions.end))
+    }
+}
+
+impl Passage<'_> {
+    /// The portions of `file` that leave with the run's file at `position`.
+    fn portions_at(&self, position: u32, file: TransferId, recipient: &Recipient) -> Vec<Portion> {
+        let gate = &self.state.gate;
+        if !gate.has_portions(file) || !(gate.is_guarded(file) || self.event.route.has_guard()) {
+            return vec![Portion::WHOLE];
+        }
+        // Results enter a shared folder together, as one departure.
+        if matches!(recipient, Recipient::SharedFolder(_)) && !matches!(self.step.kind(), "move" | "copy" | "rename") {
+            let all = self.files.iter().map(|one| &one.file);
+            let own = all.filter(|one| one.transfer == file || gate.traced_portions(file, one.blob).is_some());
+            let portions = own.flat_map(|one| gate.portions_of(file, one.blob));
+            let at_position = gate.portions_of(file, self.files[position as usize].file.blob);
+            return Portion::joined(portions.chain(at_position).cloned());
+        }
+        gate.portions_of(file, self.files[position as usize].file.blob).to_vec()
+    }
+
+    /// The records to which the delivery of `file` in the run's file at `position` adds.
+    pub(super) fn keys_at(&self, position: u32, file: TransferId, recipient: &Recipient) -> Vec<DeliveryKey> {
+        let part = self.part_at(position);
+        let key = |portion| DeliveryKey { file, recipient: recipient.clone(), portion, part };
+        self.portions_at(position, file, recipient).into_iter().map(key).collect()
+    }
+
+    fn times_before_run(&self, record: &DeliveryRecord) -> u32 {
+        if self.follows_fallback(record) { record.times } else { record.times_before(self.run.id) }
+    }
+
+    /// Whether the recipient has got, or is about to get, this very portion. Any other objection may be a needless one.
+    pub(super) fn repeats_same_portion(&self, position: u32, file: TransferId, recipient: &Recipient) -> bool {
+        let gate = &self.state.gate;
+        let own = self.portions_at(position, file, recipient);
+        let earlier = &self.files[..position as usize];
+        gate.records_of(file).any(|(key, _)| key.recipient == *recipient && own.contains(&key.portion))
+            || earlier.iter().any(|one| one.file.transfer == file && gate.portions_of(file, one.file.blob) == own)
+    }
+}
+
+impl PartCopies {
+    pub(super) fn of(passage: &Passage<'_>, file: TransferId, recipient: &Recipient) -> Self {
+        let gate = &passage.state.gate;
+        let before_run = gate.records_at(file, recipient).map(|record| passage.times_before_run(record)).sum();
+        let mut leaving: BTreeMap<Portion, BTreeSet<u32>> = BTreeMap::new();
+        for (at, flight) in gate.flights_of_file(file).filter(|(at, _)| **at == passage.key_at(at.position)) {
+            for key in flight.records.iter().filter(|key| key.file == file && key.recipient == *recipient) {
+                leaving.entry(key.portion.clone()).or_default().insert(at.position);
+            }
+        }
+        Self { file, recipient: recipient.clone(), before_run, recorded: BTreeMap::new(), leaving }
+    }
+
+    /// The count for an objection to the run's file at `position`; 0 if it repeats nothing.
+    pub(super) fn count(&mut self, passage: &Passage<'_>, position: u32) -> u32 {
+        let portions = passage.portions_at(position, self.file, &self.recipient);
+        let mut is_repeated = false;
+        let mut by_step = 0;
+        for range in portions.iter().flat_map(Portion::overlaps) {
+            let recorded = self.recorded_within(passage, &range);
+            let ahead = self.leaving.range(range).flat_map(|(_, positions)| positions.range(..position));
+            is_repeated |= recorded.before_run > 0;
+            by_step += recorded.by_step + ahead.count() as u32;
+        }
+        for portion in portions {
+            self.leaving.entry(portion).or_default().insert(position);
+        }
+        by_step + if is_repeated { self.before_run } else { 0 }
+    }
+
+    fn recorded_within(&mut self, passage: &Passage<'_>, range: &Range<Portion>) -> RecordedCopies {
+        *self.recorded.entry((range.start.clone(), range.end.clone())).or_insert_with(|| {
+            let mut copies = RecordedCopies::default();
+            for (_, record) in passage.state.gate.records_within(self.file, &self.recipient, range.clone()) {
+                let before_run = passage.times_before_run(record);
+                copies.before_run += before_run;
+                copies.by_step += if record.step == passage.index { record.times - before_run } else { 0 };
+            }
+            copies
+        })
+    }
+}
+
+pub(super) fn digest_of_portions(portions: &[Portion]) -> u64 {
+    short_digest_of(&format!("{portions:?}"))
+}
+
+/// A digest that tells the parts of a guarded file apart. `None` for the whole file.
+pub(crate) fn digest_of_part(state: &State, file: TransferId, contents: BlobId) -> Option<u64> {
+    let portions = state.gate.traced_portions(file, contents).filter(|_| state.gate.is_guarded(file))?;
+    (!portions.iter().any(Portion::is_whole)).then(|| digest_of_portions(portions))
+}
+
+/// Whether the destination has got some of the run's file at `position` under another name, or in another form.
+pub(crate) fn repeats_other_part(
+    state: &State,
+    event: &EventRecord,
+    step: u32,
+    position: u32,
+    file: TransferId,
+    destination: &Addressee,
+) -> bool {
+    if !state.gate.is_guarded(file) || state.gate.is_in_one_piece(file) {
+        return false;
+    }
+    let Some(passage) = Passage::of(state, event, step) else { return false };
+    let Some(recipient) = Recipient::at(destination, passage.step) else { return false };
+    let own = passage.keys_at(position, file, &recipient);
+    let is_copy = |(key, record): (&DeliveryKey, &DeliveryRecord)| {
+        !own.contains(key)
+            && record.end != Some(RunEnd::InDoubt)
+            && (record.step == step || record.times_before(event.run_id()) > 0)
+    };
+    let mut ranges = own.iter().flat_map(|key| key.portion.overlaps());
+    ranges.any(|range| state.gate.records_within(file, &recipient, range).any(is_copy))
+}
