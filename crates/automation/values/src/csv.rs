@@ -56,6 +56,21 @@ fn delimiter_of(line: &[u8], has_decimal_comma: bool) -> Option<u8> {
     }
 }
 
+/// The rows that are not empty, before their delimiter is known. A line break within a quoted field ends none.
+fn rows_in(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
+    let mut place = InField::Start;
+    let ends_row = move |byte: &u8| {
+        place = match (place, *byte) {
+            (InField::Quoted, b'"') => InField::AfterQuote,
+            (InField::Quoted, _) | (InField::Start | InField::AfterQuote, b'"') => InField::Quoted,
+            _ if is_break(*byte) || DELIMITERS.contains(byte) => InField::Start,
+            _ => InField::Unquoted,
+        };
+        place == InField::Start && is_break(*byte)
+    };
+    bytes.split(ends_row).filter(|row| !row.is_empty())
+}
+
 pub(crate) fn column_of(row: &Row, index: usize) -> Option<&[u8]> {
     let end = *row.ends.get(index)?;
     Some(&row.bytes[index.checked_sub(1).map_or(0, |before| row.ends[before])..end])
@@ -108,7 +123,7 @@ impl<'a> CsvRows<'a> {
 
     /// Call this if the next line needs several columns. Its commas are then no decimal separators, unless semicolons follow.
     fn accept_commas(&mut self) -> Result<(), ReadError> {
-        let mut lines = self.text.peek()?.split(|byte| is_break(*byte)).filter(|line| !line.is_empty());
+        let mut lines = rows_in(self.text.peek()?);
         let has_commas =
             lines.next().is_some_and(|line| line.contains(&b',') && delimiter_of(line, false) == Some(b','));
         let begins_with_semicolon = |line: &[u8]| {

@@ -8,6 +8,7 @@ use crate::csv::{DELIMITERS, column_of, texts_of};
 use crate::csv_shifts::is_figure;
 use crate::remarks::{RowRemark, RowRemarks};
 use crate::rows::{Row, RowSource};
+use crate::wanted::TextTest;
 use crate::{ReadError, ReadPosition, ReadProblem};
 
 /// A row that may be shifted.
@@ -71,6 +72,18 @@ fn without_unit(text: &str) -> &str {
 /// Whether the sum's condition would choose the row if it were split at another delimiter.
 fn is_chosen_with_other_delimiter(row: &Row, texts: &[Cow<'_, str>], source: &RowSource) -> bool {
     let Some(own) = row.loose_delimiter else { return false };
+    // A row that has an excluded text was split correctly.
+    let is_excluded = |start: usize, test: &TextTest| {
+        test.is_negated && texts.get(start).is_some_and(|text| !text.is_empty() && test.is_equal(text))
+    };
+    let is_unmet =
+        |start: usize, test: &TextTest| test.is_equal(texts.get(start).map_or("", |text| text)) == test.is_negated;
+    if source.tests().any(|(start, test)| is_excluded(start, test))
+        || !source.tests().any(|(start, test)| is_unmet(start, test))
+    {
+        return false;
+    }
+
     let line = texts.join(&char::from(own).to_string());
     DELIMITERS.iter().filter(|other| **other != own).any(|other| {
         let fields: Vec<_> = line.split(char::from(*other)).map(|field| field.trim().trim_matches('"')).collect();
@@ -78,9 +91,10 @@ fn is_chosen_with_other_delimiter(row: &Row, texts: &[Cow<'_, str>], source: &Ro
             Some((column, _)) => fields.get(column).is_some_and(|text| is_figure(text)),
             None => texts.len() == 1,
         };
-        fields.len() > 1
-            && is_entry
-            && source.required_texts().all(|(start, test)| fields.get(start).is_some_and(|text| test.is_equal(text)))
+        let is_met = |start: usize, test: &TextTest| {
+            fields.get(start).is_some_and(|text| test.is_equal(text) != test.is_negated)
+        };
+        fields.len() > 1 && is_entry && source.tests().all(|(start, test)| is_met(start, test))
     })
 }
 
@@ -131,14 +145,14 @@ impl WidthSearch {
 
     /// A shift may also have moved the field that the sum's condition tests.
     pub(crate) fn add_unchosen(&mut self, row: &Row, source: &RowSource) {
-        if source.required_texts().next().is_none() {
+        if source.tests().next().is_none() {
             return;
         }
         let texts = texts_of(row);
         if is_chosen_with_other_delimiter(row, &texts, source) {
             self.evident.get_or_insert((row.position, ReadProblem::OtherDelimiter));
         }
-        let Some((column, _)) = source.span() else { return };
+        let Some((column, _)) = source.span().filter(|_| source.required_texts().next().is_some()) else { return };
         let is_chosen_after = |shift: usize| {
             source.required_texts().all(|(start, test)| {
                 // No delimiter can move the first column.

@@ -149,12 +149,17 @@ impl RowSource {
         }
     }
 
-    /// The tests with `=`, each with the start of its field.
-    pub(crate) fn required_texts(&self) -> impl Iterator<Item = (usize, &TextTest)> {
+    /// Each test with the start of its field.
+    pub(crate) fn tests(&self) -> impl Iterator<Item = (usize, &TextTest)> {
         self.conditions.iter().filter_map(|condition| match condition {
-            RowCondition::Field(RowField::Span(start, _), test) if !test.is_negated => Some((*start, test)),
+            RowCondition::Field(RowField::Span(start, _), test) => Some((*start, test)),
             _ => None,
         })
+    }
+
+    /// The [tests](Self::tests) with `=`.
+    pub(crate) fn required_texts(&self) -> impl Iterator<Item = (usize, &TextTest)> {
+        self.tests().filter(|(_, test)| !test.is_negated)
     }
 
     pub(crate) fn has_amount(&self, rows: &dyn Rows, row: &Row, wanted: &Wanted) -> bool {
