@@ -11,6 +11,9 @@ use crate::ids::{EventId, TransferId};
 use crate::state::State;
 use crate::transfers::{DeliveryId, Transfer};
 
+pub(super) const FORMER_SITE: &str =
+    "the old cluster may have delivered the file here, and the new one has chosen another site: ask the receiver";
+
 /// Whether a person or a site has answered that a file of this step has not arrived.
 fn denies(fact: &Fact, attempt: DeliveryId) -> bool {
     matches!(&fact.kind, FactKind::Denied(id) if id.event == attempt.event && id.step == attempt.step)
@@ -40,16 +43,31 @@ impl Transfer {
 
     /// The deliveries of an interrupted step that this cluster has ended without an arrival, a doubt or an answer.
     pub(crate) fn ended_unasked(&self, run: EventId, id: DeliveryId, only: Option<&Addressee>) -> Vec<Contest> {
-        let is_unasked = |one: &&Obligation<'_>| {
+        let is_denied = self.facts().iter().any(|fact| denies(fact, id));
+        self.interruptions(run, id, only, |one| !is_denied && matches!(one.end, Some((_, Discharge::Ended(..)))))
+    }
+
+    /// The deliveries of an interrupted step, by the old cluster's own row.
+    pub(crate) fn left_open(&self, run: EventId, id: DeliveryId, only: Option<&Addressee>) -> Vec<Contest> {
+        self.interruptions(run, id, only, |one| one.end.is_none())
+    }
+
+    fn interruptions(
+        &self,
+        run: EventId,
+        id: DeliveryId,
+        only: Option<&Addressee>,
+        is_meant: impl Fn(&Obligation<'_>) -> bool,
+    ) -> Vec<Contest> {
+        let is_interrupted = |one: &&Obligation<'_>| {
             one.run() == Some(run)
                 && only.map_or(one.work == Some((run, id.step)), |destination| destination == one.destination)
-                && matches!(one.end, Some((_, Discharge::Ended(..))))
                 && !one.is_doubted
-                && !self.facts().iter().any(|fact| denies(fact, id))
+                && is_meant(one)
         };
         let ledger = FileLedger::of(self.facts(), u64::MAX);
-        let ended = ledger.obligations.iter().filter(is_unasked);
-        ended
+        let found = ledger.obligations.iter().filter(is_interrupted);
+        found
             .map(|one| Contest { kind: ContestKind::Interrupted, run, id, destination: one.destination.clone() })
             .collect()
     }
@@ -112,6 +130,14 @@ impl Contest {
         // A person has asked the receiver since, and it has nothing.
         let is_denied = later.iter().any(|fact| denies(fact, self.id));
         there.next_back().filter(|_| !is_listed && (!is_denied || self.kind == ContestKind::Refused))
+    }
+
+    /// Whether the contested step had this destination before its site was changed, so that the old cluster may have delivered there.
+    pub(super) fn may_have_served(&self, one: &Obligation<'_>) -> bool {
+        self.kind == ContestKind::Sent
+            && one.work == Some((self.run, self.id.step))
+            && *one.destination != self.destination
+            && one.exception_kind() == Some(ExceptionKind::Skipped)
     }
 
     pub(super) fn in_words(&self) -> (ExceptionKind, &'static str) {

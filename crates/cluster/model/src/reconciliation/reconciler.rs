@@ -167,7 +167,11 @@ impl Reconciler {
             self.result.destinations.entry(one.destination.clone()).or_default().count(one, since_ms, &sums);
             if let Some(kind) = one.exception_kind() {
                 let mut exception = Exception { has_arrived, ..self.exception(row, one, kind) };
-                if is_stopped_repetition(&ledger, one) {
+                let is_contested = |fact: &Fact| matches!(&fact.kind, FactKind::Contested(contest) if fact.at_ms < until_ms && contest.may_have_served(one));
+                if facts.iter().any(is_contested) {
+                    exception.kind = ExceptionKind::OutcomeUnknown;
+                    exception.reason = super::contests::FORMER_SITE.to_owned();
+                } else if is_stopped_repetition(&ledger, one) {
                     exception.reason.push_str("; this was a repetition, and the destination has the file");
                 }
                 self.list(exception);

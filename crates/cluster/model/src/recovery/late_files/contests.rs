@@ -35,9 +35,16 @@ impl OldSiteState {
 }
 
 impl Sites<'_> {
-    /// The old site's attempts in flight whose deliveries a person has ended at the new site, for example by a rejection.
-    pub(super) fn interruptions(&self, id: TransferId, remarks: &mut Vec<LateRemark>) -> Option<LateEffect> {
-        let row = self.new.transfers.get(&id).filter(|_| self.new.formats().has(crate::Feature::BalancedDays))?;
+    /// The old site's attempts in flight that no run will ask about: a person has ended their deliveries at the new site, or the file
+    /// `is_sent_again`.
+    pub(super) fn interruptions(
+        &self,
+        id: TransferId,
+        is_sent_again: bool,
+        remarks: &mut Vec<LateRemark>,
+    ) -> Option<LateEffect> {
+        let site = if is_sent_again { &self.old.state } else { self.new };
+        let row = site.transfers.get(&id).filter(|_| self.new.formats().has(crate::Feature::BalancedDays))?;
         let events = self.old.runs.get(id).iter().filter_map(|event| self.old.state.queue.events().get(event));
         let mut contests = Vec::new();
         for event in events.filter(|event| matches!(event.state, EventState::Leased(_))) {
@@ -45,13 +52,17 @@ impl Sites<'_> {
             let deliveries = self.old.deliveries_in_run(event, id);
             for one in deliveries.iter().filter(|one| one.state == LateDeliveryState::OutcomeUnknown) {
                 let attempt = DeliveryId { event: event.id, step: one.step - 1, position: 0 };
-                contests.extend(row.ended_unasked(event.run_id(), attempt, destination.as_ref()));
+                contests.extend(if is_sent_again {
+                    row.left_open(event.run_id(), attempt, destination.as_ref())
+                } else {
+                    row.ended_unasked(event.run_id(), attempt, destination.as_ref())
+                });
             }
         }
         if contests.is_empty() || remarks.contains(&LateRemark::DeliveredAtBothSites) {
             return None;
         }
-        remarks.push(LateRemark::InterruptedAtOldSite);
+        remarks.extend((!is_sent_again).then_some(LateRemark::InterruptedAtOldSite));
         Some(LateEffect::Contests { file: id, contests })
     }
 

@@ -152,7 +152,7 @@ impl Planner<'_> {
         }
         self.hold_copies(id, successor, &remarks, &mut effects);
         effects.extend(sites.contests(id, successor.unwrap_or(id), &mut remarks));
-        effects.extend(sites.interruptions(id, &mut remarks));
+        effects.extend(sites.interruptions(id, successor.is_some_and(|successor| successor != id), &mut remarks));
         if !effects.is_empty() {
             effects.extend(sites.standing_effect(id, &merges)?);
             for merge in &merges {

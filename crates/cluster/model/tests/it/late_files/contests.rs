@@ -8,7 +8,7 @@ use super::*;
 
 fn unknown_outcomes(state: &State) -> Vec<String> {
     let mut reconciler = Reconciler::new(ReconciliationScope { until_ms: u64::MAX, ..Default::default() });
-    reconciler.add(state.transfer(TransferId(1)).unwrap());
+    state.transfers.values().for_each(|row| reconciler.add(row));
     let unknown = reconciler.finish().exceptions.into_iter().filter(|one| one.kind == ExceptionKind::OutcomeUnknown);
     unknown.map(|one| one.reason).collect()
 }
@@ -68,4 +68,43 @@ fn an_interrupted_attempt_stays_unknown_although_the_new_site_has_rejected_the_f
 
     assert_eq!(sites.restore().remarks, [("pay".to_owned(), LateRemark::InterruptedAtOldSite)]);
     assert_eq!(unknown_outcomes(&sites.new).len(), 1);
+}
+
+#[test]
+fn an_interrupted_attempt_stays_unknown_although_the_file_was_sent_again_and_rejected() {
+    let mut sites = Sites::parting_at(cluster(vec![send_to_bank()]), &[]);
+    upload(&mut sites.old, "a", "wages", 2, 2);
+    let event = claimed(&mut sites.old, 1, 1)[0];
+    sends(&mut sites.old, event, &[(0, InDoubt)]);
+    upload(&mut sites.new, "a", "wages", 3, 2);
+    let again = claimed(&mut sites.new, 4, 1)[0];
+    crate::holds::holds(&mut sites.new, again, "large");
+    apply(&mut sites.new, [crate::holds::reject(again, 1)]);
+
+    sites.restore();
+    let reasons = unknown_outcomes(&sites.new);
+    assert!(matches!(&reasons[..], [reason] if reason.contains("lost during this delivery")), "{reasons:?}");
+}
+
+#[test]
+fn the_former_site_of_a_contested_step_is_not_listed_as_skipped() {
+    let own_site =
+        Step::Action { kind: ActionKind::Send, settings: r#"{"type":"send","site":"{partner.site}"}"#.to_owned() };
+    let with_site = |site: &str| crate::account_settings::with("a", vec![StoredSetting::Site(Some(name(site)))]);
+    let mut state = cluster(vec![own_site]);
+    let integration = Integration { kind: "site".to_owned(), ..Integration::default() };
+    let other = PutIntegration { name: name("other"), integration, expected_version: None, now_ms: CREATED_MS };
+    apply(&mut state, [Command::Integrations(other), with_site("site")]);
+    let event = arrives(&mut state, "pay", 1);
+    let mut sites = Sites::parting_at(state, &[]);
+    passes(&mut sites.old, 1000);
+    sends(&mut sites.old, event, &[(0, InDoubt)]);
+    apply(&mut sites.new, [with_site("other")]);
+    answers(&mut sites.new, event, ResolveAnswer::DoItAgain);
+    sends(&mut sites.new, event, &[(0, Delivered)]);
+    ended(&mut sites.new, event, WorkEnd::Done);
+
+    sites.restore();
+    let reasons = unknown_outcomes(&sites.new);
+    assert!(reasons.iter().any(|reason| reason.contains("has chosen another site")), "{reasons:?}");
 }
