@@ -223,6 +223,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
         parts,
         awaited_names,
         portions,
+        packed,
         // The other site may have delivered the file in the same event.
         failed_sends: _,
     } = late;
@@ -243,6 +244,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
         own.parts.entry(contents).and_modify(|own| *own = fate.max(*own)).or_insert(fate);
     }
     own.portions.extend(portions);
+    own.packed.extend(packed);
     own.has_parts |= has_parts;
     own.is_split |= is_split;
     own.has_left |= has_left;

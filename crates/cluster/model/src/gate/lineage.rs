@@ -12,7 +12,13 @@ use crate::runs::{Inputs, WorkFile};
 use crate::state::State;
 use crate::transfers::carried_by;
 
-type Traces = BTreeMap<TransferId, BTreeMap<BlobId, Vec<Portion>>>;
+/// The facts about one step's results.
+#[derive(Default)]
+struct Traces {
+    portions: BTreeMap<TransferId, BTreeMap<BlobId, Vec<Portion>>>,
+    /// Each result that contains other guarded files, with its own transfer and theirs.
+    packed: Vec<(TransferId, BlobId, BTreeSet<TransferId>)>,
+}
 
 /// Results, and the files that they were made from.
 #[derive(Default)]
@@ -45,14 +51,26 @@ impl Derivation<'_> {
             }
         }
 
+        for WorkFile { file: result, .. } in &self.results {
+            let others = sources.keys().filter(|file| **file != result.transfer);
+            let others: BTreeSet<_> = others.filter(|file| state.gate.is_guarded(**file)).copied().collect();
+            if !others.is_empty() && !is_shared(result.transfer) {
+                traces.packed.push((result.transfer, result.blob, others));
+            }
+        }
+
         for (file, portions) in sources {
             let portions = Portion::joined(portions);
             match self.results[..] {
-                [result] => traces.entry(file).or_default().extend([(result.file.blob, portions)]),
+                [result] => traces.portions.entry(file).or_default().extend([(result.file.blob, portions)]),
                 [first, ..] if first.file.transfer == file => {
                     let names: Vec<_> = self.results.iter().map(|one| one.file.path.file_name()).collect();
                     let pieces = Portion::around(&portions).cut(&names).into_iter().map(|piece| vec![piece]);
-                    traces.entry(file).or_default().extend(self.results.iter().map(|one| one.file.blob).zip(pieces));
+                    traces
+                        .portions
+                        .entry(file)
+                        .or_default()
+                        .extend(self.results.iter().map(|one| one.file.blob).zip(pieces));
                 }
                 // The other files of a joint archive may be in any of its parts.
                 _ => {}
@@ -63,14 +81,25 @@ impl Derivation<'_> {
 
 /// A file without a guard is followed too, because a later run may take its parts to one.
 fn store(state: &mut State, traces: Traces) {
-    let files: Vec<_> = traces.keys().copied().collect();
+    let files: Vec<_> = traces.portions.keys().copied().collect();
     make_room(state, &files);
-    for (file, portions) in traces {
+    for (file, portions) in traces.portions {
         let contents = &state.contents;
         state.gate.change_standing(file, |row| {
             row.portions.retain(|blob, _| contents.has_contents(*blob));
             row.add_contents(portions.keys().copied());
             row.portions.extend(portions);
+        });
+    }
+
+    for (carrier, archive, others) in traces.packed {
+        for file in others.iter().copied().chain([carrier]) {
+            state.gate.change_standing(file, |row| row.add_contents([archive]));
+        }
+        let contents = &state.contents;
+        state.gate.change_standing(carrier, |row| {
+            row.packed.retain(|blob, _| contents.has_contents(*blob));
+            row.packed.insert(archive, others);
         });
     }
 }
@@ -91,7 +120,7 @@ pub(crate) fn note_sources(state: &mut State, event: &EventRecord, sources: &[(B
     let mut seen = BTreeSet::new();
     let ambiguous: BTreeSet<_> =
         inputs.iter().map(|one| one.file.transfer).filter(|file| !seen.insert(*file)).collect();
-    let mut traces = Traces::new();
+    let mut traces = Traces::default();
     for derivation in derivations.values().filter(|one| ambiguous.contains(&one.inputs[0].file.transfer)) {
         derivation.trace(state, event, &mut traces);
     }
@@ -114,18 +143,18 @@ pub(crate) fn trace_results(state: &mut State, event: &EventRecord, step: u32, f
         let carrier = if let [joint] = results[..] { joint } else { input };
         derivations.entry(carrier.file.transfer).and_modify(|derivation| derivation.inputs.push(input));
     }
-    let mut traces = Traces::new();
+    let mut traces = Traces::default();
     derivations.values().for_each(|derivation| derivation.trace(state, event, &mut traces));
 
     if fate == Inputs::Included {
         for WorkFile { file, .. } in results.into_iter().filter(|one| !is_shared(one.file.transfer)) {
-            let traced = traces.entry(file.transfer).or_default();
+            let traced = traces.portions.entry(file.transfer).or_default();
             let signed = traced.get(&file.blob).map_or(state.gate.portions_of(file.transfer, file.blob), Vec::as_slice);
             let signature = Portion::signature_of(signed, step);
             traced.insert(file.blob, vec![signature]);
         }
     }
     // A file in one piece needs no entry.
-    traces.retain(|_, traced| traced.values().flatten().any(|portion| !portion.is_whole()));
+    traces.portions.retain(|_, traced| traced.values().flatten().any(|portion| !portion.is_whole()));
     store(state, traces);
 }

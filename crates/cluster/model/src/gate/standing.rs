@@ -114,6 +114,9 @@ pub(super) struct Standing {
     /// Contents without an entry stand for the whole file.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) portions: BTreeMap<BlobId, Vec<super::portion::Portion>>,
+    /// The other guarded files in each archive that carries this file's transfer.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) packed: BTreeMap<BlobId, BTreeSet<TransferId>>,
 }
 
 /// The last fields count only if one is set, so that stored snapshots keep their digests.
@@ -157,6 +160,9 @@ impl Hash for Standing {
         }
         if !self.portions.is_empty() {
             ("portions", &self.portions).hash(hasher);
+        }
+        if !self.packed.is_empty() {
+            ("packed", &self.packed).hash(hasher);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Changes the standing of a file when checks judge it, when its sender changes it, and when a person resubmits it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::downloads::{is_left_to_owner, settle_by_download};
 use super::later_runs::awaits_owner;
@@ -164,6 +164,7 @@ pub(crate) fn note_lost_name(state: &mut State, account: &AccountName, path: &Fi
     if settle_by_download(state, account, path, file) {
         return;
     }
+    super::packed::note_lost_archive(state, account, path, file);
     let is_part = note_lost_part(state, account, path, file);
     if !super::has_waiting_part(state, file.transfer) {
         crate::reconciliation::note_lost_name(state, account, file);
@@ -249,17 +250,18 @@ pub(super) fn mark_if_awaited(
                 || awaits_sharing(state, account, path, file.transfer)
                 || awaits_readers(state, account, path, file))
     };
-    let mut awaited: BTreeMap<_, _> =
+    let mut awaited: BTreeSet<_> =
         files.iter().filter(is_awaited).map(|(_, file)| (file.blob, file.transfer)).collect();
     if awaited.is_empty() || !has_gate(state) {
         return;
     }
     let owners = files.iter().map(|(path, _)| state.owner_of(account, path.as_str()));
     let accounts: BTreeSet<_> = owners.chain([account.clone()]).collect();
-    for blob in accounts.iter().flat_map(|one| runs::contents_selected_by_others(state, one)) {
-        awaited.remove(&blob);
-    }
-    for file in awaited.into_values() {
+    let blobs: BTreeSet<_> = awaited.iter().map(|(blob, _)| *blob).collect();
+    let selected = accounts.iter().flat_map(|one| runs::contents_selected_by_others(state, one));
+    let selected: BTreeSet<_> = selected.filter(|blob| blobs.contains(blob)).collect();
+    awaited.retain(|(blob, _)| !selected.contains(blob));
+    for (_, file) in awaited {
         let mark = match mark {
             Undelivered::Gone if is_in_doubt(state, file) => Undelivered::GoneInDoubt,
             _ => mark.clone(),
@@ -321,6 +323,7 @@ pub(crate) fn withdraw_folder(
             withdraw(state, account, path, file);
             files.extend(name.map(|name| (name, file)));
         }
+        files.iter().for_each(|(name, file)| super::packed::note_lost_archive(state, account, name, file));
         note_lost_parts(state, account, &mut files);
         mark_if_awaited(state, account, &files, &Undelivered::Gone);
         return Ok(());

@@ -214,8 +214,9 @@ pub(super) fn remaining_names(state: &State, event: &EventRecord) -> BTreeMap<Tr
     paths.dedup();
     let mut names: BTreeMap<TransferId, Vec<FilePath>> = BTreeMap::new();
     for path in paths {
-        if let Some(transfer) = state.file(&event.account, &path).map(|file| file.transfer) {
-            names.entry(transfer).or_default().push(path);
+        let Some(file) = state.file(&event.account, &path) else { continue };
+        for transfer in state.gate.packed_in(file.transfer, file.blob).chain([file.transfer]) {
+            names.entry(transfer).or_default().push(path.clone());
         }
     }
     names

@@ -366,7 +366,10 @@ fn select_files(
     let mut own: BTreeSet<_> = files.iter().map(|one| (one.file.path.clone(), one.file.blob)).collect();
     for key @ (path, blob) in wanted.iter().filter(|one| own.insert((*one).clone())) {
         let row = state.file(&event.account, path).filter(|row| row.blob == *blob && !reserved.contains(key));
-        let row = row.filter(|row| !crate::holds::is_withheld(state, row.identity(), Some(&event.route)));
+        let is_withheld = |file| crate::holds::is_withheld(state, file, Some(&event.route));
+        let row = row.filter(|row| {
+            !is_withheld(row.identity()) && !state.gate.packed_in(row.transfer, row.blob).any(is_withheld)
+        });
         let file = row.map(|row| {
             let transfer = if legacy::has_gate(state) { row.identity() } else { row.transfer };
             FileSubject { transfer, ..row.subject(path.clone()) }
@@ -383,10 +386,11 @@ fn select_files(
     gate::note_selection(state, &files);
     gate::note_selected_parts(state, event, step, &files);
     crate::recovery::doubt_selected_copies(state, event, step, &files);
-    crate::outcomes::note_selection(state, event, step, &files);
-    transfers::note_selection(state, event.id, &files, adds);
-    transfers::note_selecting_step(state, event, step, &files);
-    transfers::clear_marks_of_selected(state, event, step, &found);
+    let with_packed = gate::with_packed(state, &files);
+    crate::outcomes::note_selection(state, event, step, &with_packed);
+    transfers::note_selection(state, event.id, &with_packed, adds);
+    transfers::note_selecting_step(state, event, step, &with_packed);
+    transfers::clear_marks_of_selected(state, event, step, &gate::with_packed(state, &found));
     set_work_files(state, event.id, files)
 }
 

@@ -62,7 +62,9 @@ pub(crate) fn give_name(
     let sender = run.map_or(&one.account, |run| &run.account);
     let arrival = Arrival::new(way, &one.account, &one.file.path, record, state.header.clock_ms);
     files::arrive(state, &Arrival { sender, run, sent_as: &sent_as, ..arrival }, Routing::None);
-    crate::outcomes::note_place(state, &one);
+    for named in crate::gate::with_packed(state, std::slice::from_ref(&one)).iter() {
+        crate::outcomes::note_place(state, named);
+    }
     Ok(one)
 }
 

@@ -137,5 +137,7 @@ pub(crate) fn whole_transfer_at(state: &State, event: &EventRecord, position: u3
 pub(crate) fn carried_by(state: &State, event: EventId, transfer: TransferId) -> Vec<TransferId> {
     let merged = state.runs.run_notes(event).and_then(|notes| notes.merged.as_ref());
     let others = merged.filter(|(carrier, _)| *carrier == transfer).into_iter().flat_map(|(_, others)| others);
-    std::iter::once(transfer).chain(others.copied()).collect()
+    let mut all = crate::gate::packed_with(state, event, transfer);
+    all.extend(others);
+    std::iter::once(transfer).chain(all).collect()
 }

@@ -1,0 +1,55 @@
+//! Archives that a step has made of several guarded files. Such an archive carries the transfer of only one, but stands for all of them,
+//! also in later runs.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use super::Gate;
+use super::verdicts::mark_if_awaited;
+use crate::files::FileRecord;
+use crate::ids::{BlobId, EventId, TransferId};
+use crate::names::{AccountName, FilePath};
+use crate::queue::{EventRecord, FileSubject};
+use crate::runs::WorkFile;
+use crate::state::State;
+use crate::transfers::Undelivered;
+
+impl Gate {
+    /// The other files in these contents of `carrier`.
+    pub(crate) fn packed_in(&self, carrier: TransferId, contents: BlobId) -> impl Iterator<Item = TransferId> {
+        self.standings.get(&carrier).and_then(|row| row.packed.get(&contents)).into_iter().flatten().copied()
+    }
+}
+
+/// The other files in the event's present files of `carrier`.
+pub(crate) fn packed_with(state: &State, event: EventId, carrier: TransferId) -> BTreeSet<TransferId> {
+    if state.gate.standings.get(&carrier).is_none_or(|row| row.packed.is_empty()) {
+        return BTreeSet::new();
+    }
+    let contents: BTreeSet<_> = match state.runs.files().get(&event) {
+        Some(files) => files.iter().filter(|one| one.file.transfer == carrier).map(|one| one.file.blob).collect(),
+        None => state.queue.events().get(&event).and_then(EventRecord::file).map(|own| own.blob).into_iter().collect(),
+    };
+    contents.into_iter().flat_map(|blob| state.gate.packed_in(carrier, blob)).collect()
+}
+
+/// The files, followed by each archive once more for each other file in it.
+pub(crate) fn with_packed<'a>(state: &State, files: &'a [WorkFile]) -> Cow<'a, [WorkFile]> {
+    let mut all = Cow::Borrowed(files);
+    for WorkFile { account, file } in files {
+        for transfer in state.gate.packed_in(file.transfer, file.blob) {
+            all.to_mut().push(WorkFile { account: account.clone(), file: FileSubject { transfer, ..file.clone() } });
+        }
+    }
+    all
+}
+
+/// Marks the other files in an archive that loses this name.
+pub(super) fn note_lost_archive(state: &mut State, account: &AccountName, path: &FilePath, archive: &FileRecord) {
+    let packed = state.gate.packed_in(archive.transfer, archive.blob);
+    let records: Vec<_> = packed.map(|transfer| FileRecord { transfer, ..archive.clone() }).collect();
+    let names: Vec<_> = records.iter().map(|record| (path.clone(), record)).collect();
+    if !names.is_empty() {
+        mark_if_awaited(state, account, &names, &Undelivered::Gone);
+    }
+}

@@ -1,0 +1,83 @@
+//! Payments that one schedule packs into an archive, and another one sends.
+
+use flotilla_model::outcomes::FileOutcome::{self, Accepted, Rejected};
+use flotilla_model::reconciliation::{Reconciler, Reconciliation, ReconciliationScope};
+
+use super::later_runs::{remove, run_with, schedule};
+use super::reconciliation::counts;
+use super::*;
+use crate::folders::{copy_in, relocate};
+use crate::outcomes::{answer_route, open_answers};
+
+fn report(state: &State) -> Reconciliation {
+    let mut reconciler = Reconciler::new(ReconciliationScope { until_ms: u64::MAX, ..Default::default() });
+    [1, 2].into_iter().for_each(|id| reconciler.add(state.transfer(TransferId(id)).unwrap()));
+    reconciler.finish()
+}
+
+/// Completes the open answers, of which each file may have one.
+fn answered(state: &mut State) -> Vec<FileOutcome> {
+    let outcomes: Vec<_> = open_answers(state).iter().map(|facts| facts.outcome).collect();
+    for _ in &outcomes {
+        let id = claimed(state, 1, 1)[0];
+        ended(state, id, WorkEnd::Done);
+    }
+    outcomes
+}
+
+/// Two guarded payments are in `out/all.zip`, and the second has a copy.
+fn packed() -> State {
+    let mut state = cluster(vec![action(ActionKind::Guard)]);
+    let paying = vec![action(ActionKind::Schedule), action(ActionKind::Select), send()];
+    apply(&mut state, [answer_route("a"), route("a", "file.scheduled.pay", paying)]);
+    for blob in [1, 2] {
+        let id = arrives(&mut state, &format!("pay{blob}"), blob);
+        change(&mut state, id, RunChange::Guard(Box::new(with_id(&blob.to_string()))));
+        ended(&mut state, id, WorkEnd::Done);
+    }
+    apply(&mut state, [copy_in("a", "pay2", "spare/pay2")]);
+    let id = batch(&mut state, action(ActionKind::Compress));
+    change(&mut state, id, result("out/all.zip", 3));
+    apply(&mut state, [schedule("out", vec![send()])]);
+    change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    ended(&mut state, id, WorkEnd::Done);
+    state
+}
+
+#[test]
+fn each_payment_in_an_archive_waits_for_it_and_is_delivered_with_it() {
+    let mut state = crate::snapshots::golden_state("snapshot-v42-packed.bin", &packed());
+    assert_eq!(counts(&report(&state)), [0, 2, 0, 0, 0, 2]);
+    assert_eq!(answered(&mut state), []);
+
+    let id = run_with(&mut state, "out/all.zip");
+    assert!(deliver(&mut state, id));
+    assert_eq!(counts(&report(&state)), [0, 2, 2, 0, 0, 0]);
+    assert_eq!(answered(&mut state), [Accepted, Accepted]);
+
+    apply(&mut state, [relocate("a", "spare/pay2", "out/pay2")]);
+    let id = run_with(&mut state, "out/pay2");
+    assert!(!deliver(&mut state, id));
+}
+
+#[test]
+fn an_archive_is_held_if_any_of_its_payments_has_left() {
+    let mut state = packed();
+    apply(&mut state, [relocate("a", "spare/pay2", "out/pay2")]);
+    let id = run_with(&mut state, "out/pay2");
+    assert!(deliver(&mut state, id));
+    answered(&mut state);
+
+    let id = run_with(&mut state, "out/all.zip");
+    assert!(!deliver(&mut state, id));
+    assert!(release(&mut state, id, 1) && deliver(&mut state, id));
+    assert!(report(&state).has_repetitions());
+}
+
+#[test]
+fn each_payment_in_a_deleted_archive_is_lost() {
+    let mut state = packed();
+    apply(&mut state, [remove("a", "spare/pay2"), remove("a", "out/all.zip")]);
+    assert_eq!(counts(&report(&state)), [0, 2, 0, 0, 2, 0]);
+    assert_eq!(answered(&mut state), [Rejected, Rejected]);
+}
