@@ -184,7 +184,7 @@ pub fn selected(
             && arrived_until_ms.is_none_or(|until| row.arrived_ms <= until)
             && fetched_until_ms.is_none_or(|until| row.fetched_ms.is_some_and(|fetched| fetched <= until))
             && !is_unfinished(row.blob);
-        if matches && flotilla_model::holds::is_withheld(state, row.identity(), route) {
+        if matches && flotilla_model::holds::contains_withheld(state, row, route) {
             withheld += 1;
             return false;
         }

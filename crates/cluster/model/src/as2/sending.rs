@@ -53,7 +53,10 @@ pub(crate) fn change_dispatch(
             if state.contents.has_contents(envelope.blob) {
                 return Err(BlobTaken { blob: envelope.blob }.into());
             }
-            let transfer = transfers::transfer_at(state, event, *position).ok_or(Rejection::ConditionFailed)?;
+            let carried = transfers::carried_at(state, event, *position);
+            if carried.is_empty() {
+                return Err(Rejection::ConditionFailed);
+            }
             let holders = contents::check_holders(state, holders)?;
             if let Some((former, _)) = state.as2.open_dispatch(event.id, step, *position) {
                 close_as2_dispatch(state, former);
@@ -64,7 +67,7 @@ pub(crate) fn change_dispatch(
             let row = As2Dispatch {
                 sealed: sealed.clone(),
                 delivery: DeliveryId { event: event.id, step, position: *position },
-                transfers: transfers::carried_by(state, event.id, transfer),
+                transfers: carried,
                 envelope: Some(envelope.clone()),
                 is_repeated: false,
                 wait: None,

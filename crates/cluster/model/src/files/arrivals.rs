@@ -166,7 +166,9 @@ fn tell_receiver(state: &mut State, arrival: &Arrival<'_>) {
     let is_held = state.contents.is_held(arrival.file.blob);
     if state.transfers.get(&id).map_or(state.history.is_begun(), |row| row.is_new_receiver(&receiver.account)) {
         // An archive also carries the files of other transfers.
-        for id in arrival.run.map_or_else(|| vec![id], |run| transfers::carried_by(state, run.id, id)) {
+        for id in
+            arrival.run.map_or_else(|| vec![id], |run| transfers::carried_by(state, run.id, id, arrival.file.blob))
+        {
             crate::history::amend(state, id, crate::history::Amendment::Receiver(receiver.clone()));
         }
     }

@@ -76,8 +76,10 @@ pub(crate) fn note_new_name(
     file: &FileRecord,
     routing: &Routing,
 ) {
-    if let Some(entry) = gate::SenderEntry::of(state, account, from, to, file) {
-        entry.record(state);
+    for one in gate::packed_records(state, file).iter().chain([file]) {
+        if let Some(entry) = gate::SenderEntry::of(state, account, from, to, one) {
+            entry.record(state);
+        }
     }
     if routing.route().is_none()
         && let Some(route) = other_route(state, account, from, to, file).cloned()

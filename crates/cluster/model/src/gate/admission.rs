@@ -119,8 +119,7 @@ fn holds_follow_ups(passage: &Passage<'_>) -> bool {
 
 /// Whether a guard has given the run, or one of its files, a cut-off.
 pub fn has_cut_off(state: &State, event: &EventRecord) -> bool {
-    let files = state.runs.work_files(event);
-    let mut transfers = files.iter().flat_map(|one| crate::transfers::carried_by(state, event.id, one.file.transfer));
+    let mut transfers = transfers::carried_by_all(state, event.id, &state.runs.work_files(event)).into_iter();
     !state.runs.cut_offs_ms(event.id).is_empty()
         || transfers.any(|file| state.gate.standings.get(&file).is_some_and(|row| !row.cut_offs_ms.is_empty()))
 }

@@ -133,7 +133,7 @@ fn adopt_guarded(state: &mut State, judged: JudgedFile) {
     results.retain(|blob| has_parts && row.as_ref().is_none_or(|row| row.blob != *blob));
     state.gate.change_standing(judged.transfer, |standing| {
         // Nothing tells how the results were made, so each counts as a part.
-        for (blob, piece) in results.iter().zip(Portion::WHOLE.cut(&vec![""; results.len()])) {
+        for (blob, piece) in results.iter().zip(Portion::cut(&[Portion::WHOLE], &vec![""; results.len()])) {
             standing.portions.entry(*blob).or_insert(vec![piece]);
         }
         standing.sender = Some(judged.account);

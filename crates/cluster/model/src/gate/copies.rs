@@ -25,7 +25,7 @@ use crate::state::State;
 pub(super) struct DeliveryKey {
     pub(super) file: TransferId,
     pub(super) recipient: Recipient,
-    /// Whole, unless the file has a guard.
+    /// Whole, unless the file or its route has a guard.
     #[serde(default, with = "crate::named::only", skip_serializing_if = "is_default")]
     pub(super) portion: Portion,
     /// See [`Passage::part_at`](super::passage::Passage::part_at).

@@ -60,9 +60,16 @@ pub(super) fn settle_by_download(state: &mut State, account: &AccountName, path:
     let owner = at.owner;
     let is_taken = is_ready_for_owner(state, &owner, &path, file) && is_downloaded(state, &owner, file);
     if is_taken {
-        settle_parts(state, &owner, file.transfer, &[(file.blob, PartFate::Taken)]);
+        note_taken(state, &owner, file.transfer, file.blob);
     }
     is_taken
+}
+
+fn note_taken(state: &mut State, owner: &AccountName, file: TransferId, contents: BlobId) {
+    let packed: Vec<_> = state.gate.packed_in(file, contents).collect();
+    for one in [file].into_iter().chain(packed) {
+        settle_parts(state, owner, one, &[(contents, PartFate::Taken)]);
+    }
 }
 
 /// The file and the contents that the account has now downloaded in full, if they have entered a shared folder.
@@ -114,7 +121,7 @@ pub(crate) fn follow_download(state: &mut State, download: &Activity) {
         return;
     }
     if fate == Some(PartFate::Lost) || is_gone {
-        return settle_parts(state, account, file, &[(contents, PartFate::Taken)]);
+        return note_taken(state, account, file, contents);
     }
     if fate.is_some() || is_left_to_owner(state, account, &path, file) {
         state.gate.set_fates(file, &[(contents, PartFate::Downloaded)]);
@@ -134,7 +141,11 @@ pub(crate) fn note_filing(state: &mut State, account: &AccountName, from: &FileP
     }
     // The owner, in contrast, may claim a file by a rename, and download it afterwards.
     let is_by_member = has_entered_share(state, file.transfer) && state.owner_of(account, from.as_str()) != *account;
-    if !settle_by_download(state, account, from, file) && is_by_member && !note_lost_part(state, account, from, file) {
+    if settle_by_download(state, account, from, file) || !is_by_member {
+        return;
+    }
+    super::packed::note_lost_archive(state, account, from, file);
+    if !note_lost_part(state, account, from, file) {
         mark_if_uncollected(state, account, from, file);
     }
 }

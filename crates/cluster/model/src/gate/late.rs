@@ -21,6 +21,7 @@ use crate::table::row_digest;
 
 /// This many records or versions fit into a log entry. A file with more records counts as possibly delivered anywhere.
 const ROWS_MAX: usize = 500;
+const PORTIONS_MAX: usize = 1000;
 
 /// Part of a command, in the [named encoding](crate::named).
 #[derive(Serialize, Deserialize)]
@@ -107,7 +108,14 @@ fn provisional_records(old: &State, key: &FlightKey, flight: &Flight) -> Vec<(De
 
 impl LateStanding {
     pub(crate) fn of(old: &State, file: TransferId) -> Option<Self> {
-        let row = old.gate.standings.get(&file).filter(|_| !is_shared(file))?.clone();
+        let mut row = old.gate.standings.get(&file).filter(|_| !is_shared(file))?.clone();
+        // Each part then stands for the whole file.
+        if row.portions.values().map(Vec::len).sum::<usize>() > PORTIONS_MAX {
+            row.portions.clear();
+        }
+        if !row.is_guarded && row.bar.is_none() {
+            row.contents.truncate(PORTIONS_MAX);
+        }
         let mut late = Self { file, row, records: Vec::new(), replaces_run: false };
         late.add_records(old.gate.records_of(file).map(|(key, row)| (key.clone(), row.clone())));
         Some(late)

@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Gate;
 use super::portion::Portion;
 use super::standing::{is_shared, make_room};
+use crate::TooManyFiles;
 use crate::ids::{BlobId, TransferId};
 use crate::outcome::Rejection;
-use crate::queue::EventRecord;
+use crate::queue::{EventRecord, FileSubject};
 use crate::runs::{Inputs, WorkFile};
 use crate::state::State;
 use crate::transfers::carried_by;
@@ -16,8 +17,8 @@ use crate::transfers::carried_by;
 #[derive(Default)]
 struct Traces {
     portions: BTreeMap<TransferId, BTreeMap<BlobId, Vec<Portion>>>,
-    /// Each result that contains other guarded files, with its own transfer and theirs.
-    packed: Vec<(TransferId, BlobId, BTreeSet<TransferId>)>,
+    /// The other guarded files in each result, by the result's own transfer.
+    packed: BTreeMap<TransferId, BTreeMap<BlobId, BTreeSet<TransferId>>>,
 }
 
 /// Results, and the files that they were made from.
@@ -42,65 +43,88 @@ impl Gate {
     }
 }
 
-impl Derivation<'_> {
-    fn trace(&self, state: &State, event: &EventRecord, traces: &mut Traces) {
-        let mut sources: BTreeMap<TransferId, Vec<Portion>> = BTreeMap::new();
-        for WorkFile { file: input, .. } in &self.inputs {
-            for file in carried_by(state, event.id, input.transfer).into_iter().filter(|file| !is_shared(*file)) {
-                sources.entry(file).or_default().extend_from_slice(state.gate.portions_of(file, input.blob));
-            }
-        }
-
-        for WorkFile { file: result, .. } in &self.results {
-            let others = sources.keys().filter(|file| **file != result.transfer);
-            let others: BTreeSet<_> = others.filter(|file| state.gate.is_guarded(**file)).copied().collect();
-            if !others.is_empty() && !is_shared(result.transfer) {
-                traces.packed.push((result.transfer, result.blob, others));
-            }
-        }
-
-        for (file, portions) in sources {
-            let portions = Portion::joined(portions);
-            match self.results[..] {
-                [result] => traces.portions.entry(file).or_default().extend([(result.file.blob, portions)]),
-                [first, ..] if first.file.transfer == file => {
-                    let names: Vec<_> = self.results.iter().map(|one| one.file.path.file_name()).collect();
-                    let pieces = Portion::around(&portions).cut(&names).into_iter().map(|piece| vec![piece]);
-                    traces
-                        .portions
-                        .entry(file)
-                        .or_default()
-                        .extend(self.results.iter().map(|one| one.file.blob).zip(pieces));
-                }
-                // The other files of a joint archive may be in any of its parts.
-                _ => {}
-            }
+impl Traces {
+    /// Takes a traced result out of each file that it was made from.
+    fn mark_signature(&mut self, state: &State, signature: &FileSubject, step: u32) {
+        let FileSubject { transfer, blob, .. } = *signature;
+        let packed = self.packed.get(&transfer).and_then(|packed| packed.get(&blob)).into_iter().flatten().copied();
+        let files = packed.chain(state.gate.packed_in(transfer, blob)).chain([transfer]);
+        for file in files.filter(|file| !is_shared(*file)) {
+            let traced = self.portions.entry(file).or_default();
+            let signed = traced.get(&blob).map_or(state.gate.portions_of(file, blob), Vec::as_slice);
+            let portion = Portion::signature_of(signed, step);
+            traced.insert(blob, vec![portion]);
         }
     }
 }
 
-/// A file without a guard is followed too, because a later run may take its parts to one.
+impl Derivation<'_> {
+    fn trace(&self, state: &State, event: &EventRecord, traces: &mut Traces) -> Result<(), Rejection> {
+        let Some(carrier) = self.results.first().map(|one| one.file.transfer) else { return Ok(()) };
+        let mut sources: BTreeMap<TransferId, Vec<Portion>> = BTreeMap::new();
+        for WorkFile { file: input, .. } in &self.inputs {
+            for file in followed(state, event, input, carrier) {
+                sources.entry(file).or_default().extend_from_slice(state.gate.portions_of(file, input.blob));
+            }
+        }
+        // Each of the files may be in any result.
+        if sources.len() > 1 && sources.len() * self.results.len() > state.limits.run_files {
+            return Err(TooManyFiles { limit: state.limits.run_files as u64 }.into());
+        }
+
+        let contents = || self.results.iter().map(|one| one.file.blob);
+        let others: BTreeSet<_> =
+            sources.keys().copied().filter(|file| *file != carrier && state.gate.is_guarded(*file)).collect();
+        if !others.is_empty() && !is_shared(carrier) {
+            traces.packed.entry(carrier).or_default().extend(contents().map(|blob| (blob, others.clone())));
+        }
+        let names: Vec<_> = self.results.iter().map(|one| one.file.path.file_name()).collect();
+        for (file, portions) in sources {
+            let portions = Portion::joined(portions);
+            let of_results = match names[..] {
+                [_] => vec![portions],
+                _ => Portion::cut(&portions, &names).into_iter().map(|piece| vec![piece]).collect(),
+            };
+            traces.portions.entry(file).or_default().extend(contents().zip(of_results));
+        }
+        Ok(())
+    }
+}
+
+/// The received files in these contents that need portions. A `carrier` without a guard is followed too, because a later run may take
+/// its parts to one.
+fn followed(state: &State, event: &EventRecord, contents: &FileSubject, carrier: TransferId) -> Vec<TransferId> {
+    let mut files = carried_by(state, event.id, contents.transfer, contents.blob);
+    files.retain(|file| !is_shared(*file) && (*file == carrier || state.gate.standings.contains(file)));
+    files
+}
+
 fn store(state: &mut State, traces: Traces) {
     let files: Vec<_> = traces.portions.keys().copied().collect();
     make_room(state, &files);
+    let contents = &state.contents;
     for (file, portions) in traces.portions {
-        let contents = &state.contents;
         state.gate.change_standing(file, |row| {
-            row.portions.retain(|blob, _| contents.has_contents(*blob));
+            let shared: BTreeSet<_> = row.shared_by_sender.iter().map(|(_, blob)| *blob).collect();
+            row.portions.retain(|blob, _| contents.has_contents(*blob) || shared.contains(blob));
+            row.has_parts |= portions.values().flatten().any(|portion| !portion.is_whole());
             row.add_contents(portions.keys().copied());
             row.portions.extend(portions);
         });
     }
 
-    for (carrier, archive, others) in traces.packed {
-        for file in others.iter().copied().chain([carrier]) {
-            state.gate.change_standing(file, |row| row.add_contents([archive]));
+    let mut archives: BTreeMap<TransferId, Vec<BlobId>> = BTreeMap::new();
+    for (carrier, packed) in traces.packed {
+        for (archive, others) in &packed {
+            others.iter().chain([&carrier]).for_each(|file| archives.entry(*file).or_default().push(*archive));
         }
-        let contents = &state.contents;
         state.gate.change_standing(carrier, |row| {
             row.packed.retain(|blob, _| contents.has_contents(*blob));
-            row.packed.insert(archive, others);
+            row.packed.extend(packed);
         });
+    }
+    for (file, archives) in archives {
+        state.gate.change_standing(file, |row| row.add_contents(archives));
     }
 }
 
@@ -122,16 +146,16 @@ pub(crate) fn note_sources(state: &mut State, event: &EventRecord, sources: &[(B
         inputs.iter().map(|one| one.file.transfer).filter(|file| !seen.insert(*file)).collect();
     let mut traces = Traces::default();
     for derivation in derivations.values().filter(|one| ambiguous.contains(&one.inputs[0].file.transfer)) {
-        derivation.trace(state, event, &mut traces);
+        derivation.trace(state, event, &mut traces)?;
     }
     store(state, traces);
     Ok(())
 }
 
 /// Traces the other held results. Call this while the run still has the step's inputs.
-pub(crate) fn trace_results(state: &mut State, event: &EventRecord, step: u32, fate: Inputs) {
+pub(crate) fn trace_results(state: &mut State, event: &EventRecord, step: u32, fate: Inputs) -> Result<(), Rejection> {
     if !crate::legacy::has_gate(state) {
-        return;
+        return Ok(());
     }
     let inputs = state.runs.work_files(event);
     let results: Vec<_> = state.runs.held_results(event.id).collect();
@@ -144,17 +168,13 @@ pub(crate) fn trace_results(state: &mut State, event: &EventRecord, step: u32, f
         derivations.entry(carrier.file.transfer).and_modify(|derivation| derivation.inputs.push(input));
     }
     let mut traces = Traces::default();
-    derivations.values().for_each(|derivation| derivation.trace(state, event, &mut traces));
+    derivations.values().try_for_each(|derivation| derivation.trace(state, event, &mut traces))?;
 
     if fate == Inputs::Included {
-        for WorkFile { file, .. } in results.into_iter().filter(|one| !is_shared(one.file.transfer)) {
-            let traced = traces.portions.entry(file.transfer).or_default();
-            let signed = traced.get(&file.blob).map_or(state.gate.portions_of(file.transfer, file.blob), Vec::as_slice);
-            let signature = Portion::signature_of(signed, step);
-            traced.insert(file.blob, vec![signature]);
-        }
+        results.iter().for_each(|one| traces.mark_signature(state, &one.file, step));
     }
     // A file in one piece needs no entry.
     traces.portions.retain(|_, traced| traced.values().flatten().any(|portion| !portion.is_whole()));
     store(state, traces);
+    Ok(())
 }

@@ -115,7 +115,7 @@ pub(crate) use lost_periods::{
     may_doubt_run, note_abandoned_run, note_late_twin, note_refetched_file, note_run_by_name,
 };
 pub(crate) use old_fetches::{may_repeat_old_fetch, note_old_fetch, note_uncertain_download};
-pub(crate) use packed::{packed_with, with_packed};
+pub(crate) use packed::{packed_records, with_packed};
 pub(crate) use part_copies::{digest_of_part, repeats_other_part};
 pub(crate) use part_runs::{follow_parts, note_passed_parts};
 pub(crate) use parts::{has_waiting_part, mark_for_parts, note_selected_parts};

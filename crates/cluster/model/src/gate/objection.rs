@@ -200,7 +200,7 @@ impl Objection {
                     format!("{path} repeats or continues {}, and {recipient} would get both", twin.in_words())
                 }
                 None if passage.state.gate.is_guarded(held)
-                    && passage.state.gate.has_portions(held)
+                    && !passage.state.gate.is_in_one_piece(held)
                     && !passage.repeats_same_portion(position, held, recipient) =>
                 {
                     format!(

@@ -2,14 +2,13 @@
 //! also in later runs.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 
 use super::Gate;
 use super::verdicts::mark_if_awaited;
 use crate::files::FileRecord;
-use crate::ids::{BlobId, EventId, TransferId};
+use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
-use crate::queue::{EventRecord, FileSubject};
+use crate::queue::FileSubject;
 use crate::runs::WorkFile;
 use crate::state::State;
 use crate::transfers::Undelivered;
@@ -19,18 +18,6 @@ impl Gate {
     pub(crate) fn packed_in(&self, carrier: TransferId, contents: BlobId) -> impl Iterator<Item = TransferId> {
         self.standings.get(&carrier).and_then(|row| row.packed.get(&contents)).into_iter().flatten().copied()
     }
-}
-
-/// The other files in the event's present files of `carrier`.
-pub(crate) fn packed_with(state: &State, event: EventId, carrier: TransferId) -> BTreeSet<TransferId> {
-    if state.gate.standings.get(&carrier).is_none_or(|row| row.packed.is_empty()) {
-        return BTreeSet::new();
-    }
-    let contents: BTreeSet<_> = match state.runs.files().get(&event) {
-        Some(files) => files.iter().filter(|one| one.file.transfer == carrier).map(|one| one.file.blob).collect(),
-        None => state.queue.events().get(&event).and_then(EventRecord::file).map(|own| own.blob).into_iter().collect(),
-    };
-    contents.into_iter().flat_map(|blob| state.gate.packed_in(carrier, blob)).collect()
 }
 
 /// The files, followed by each archive once more for each other file in it.
@@ -44,10 +31,15 @@ pub(crate) fn with_packed<'a>(state: &State, files: &'a [WorkFile]) -> Cow<'a, [
     all
 }
 
+/// The archive's entry once for each other file in it.
+pub(crate) fn packed_records(state: &State, archive: &FileRecord) -> Vec<FileRecord> {
+    let packed = state.gate.packed_in(archive.transfer, archive.blob);
+    packed.map(|transfer| FileRecord { transfer, ..archive.clone() }).collect()
+}
+
 /// Marks the other files in an archive that loses this name.
 pub(super) fn note_lost_archive(state: &mut State, account: &AccountName, path: &FilePath, archive: &FileRecord) {
-    let packed = state.gate.packed_in(archive.transfer, archive.blob);
-    let records: Vec<_> = packed.map(|transfer| FileRecord { transfer, ..archive.clone() }).collect();
+    let records = packed_records(state, archive);
     let names: Vec<_> = records.iter().map(|record| (path.clone(), record)).collect();
     if !names.is_empty() {
         mark_if_awaited(state, account, &names, &Undelivered::Gone);

@@ -51,11 +51,8 @@ impl Passage<'_> {
         }
         // Results enter a shared folder together, as one departure.
         if matches!(recipient, Recipient::SharedFolder(_)) && !matches!(self.step.kind(), "move" | "copy" | "rename") {
-            let all = self.files.iter().map(|one| &one.file);
-            let own = all.filter(|one| one.transfer == file || gate.traced_portions(file, one.blob).is_some());
-            let portions = own.flat_map(|one| gate.portions_of(file, one.blob));
-            let at_position = gate.portions_of(file, self.files[position as usize].file.blob);
-            return Portion::joined(portions.chain(at_position).cloned());
+            let contents = self.positions_of(file).iter().map(|at| self.files[*at as usize].file.blob);
+            return Portion::joined(contents.flat_map(|blob| gate.portions_of(file, blob)).cloned());
         }
         gate.portions_of(file, self.files[position as usize].file.blob).to_vec()
     }
@@ -74,10 +71,20 @@ impl Passage<'_> {
     /// Whether the recipient has got, or is about to get, this very portion. Any other objection may be a needless one.
     pub(super) fn repeats_same_portion(&self, position: u32, file: TransferId, recipient: &Recipient) -> bool {
         let gate = &self.state.gate;
-        let own = self.portions_at(position, file, recipient);
-        let earlier = &self.files[..position as usize];
-        gate.records_of(file).any(|(key, _)| key.recipient == *recipient && own.contains(&key.portion))
-            || earlier.iter().any(|one| one.file.transfer == file && gate.portions_of(file, one.file.blob) == own)
+        let keys = self.keys_at(position, file, recipient);
+        // Without portions, all parts look like the whole file.
+        if !gate.has_portions(file) {
+            return keys.iter().any(|key| gate.deliveries.contains(key));
+        }
+        let portions_at = |position: u32| gate.portions_of(file, self.files[position as usize].file.blob);
+        let is_recorded = |key: &DeliveryKey| {
+            let mut records = gate
+                .deliveries
+                .range(DeliveryKey { part: 0, ..key.clone() }..=DeliveryKey { part: u64::MAX, ..key.clone() });
+            records.next().is_some()
+        };
+        let mut earlier = self.positions_of(file).iter().take_while(|at| **at < position);
+        keys.iter().any(is_recorded) || earlier.any(|at| portions_at(*at) == portions_at(position))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -105,6 +106,7 @@ pub(super) struct Passage<'a> {
     /// `None` unless the step is a `send`.
     pub(super) terms: Option<SendTerms>,
     scheduled_work: OnceCell<Option<ScheduledWork>>,
+    positions: OnceCell<BTreeMap<TransferId, Vec<u32>>>,
 }
 
 impl<'a> Passage<'a> {
@@ -136,7 +138,17 @@ impl<'a> Passage<'a> {
             _ => None,
         };
         let run = state.queue.events().get(&event.run_id()).unwrap_or(event);
-        let passage = Self { state, event, run, index, step, files, terms, scheduled_work: OnceCell::new() };
+        let passage = Self {
+            state,
+            event,
+            run,
+            index,
+            step,
+            files,
+            terms,
+            scheduled_work: OnceCell::new(),
+            positions: OnceCell::new(),
+        };
         (!passage.is_exempt()).then_some(passage)
     }
 
@@ -162,7 +174,22 @@ impl<'a> Passage<'a> {
 
     /// The received files that the run's file at `position` consists of.
     pub(super) fn transfers_at(&self, position: u32) -> Vec<TransferId> {
-        transfers::carried_by(self.state, self.event.id, self.files[position as usize].file.transfer)
+        let file = &self.files[position as usize].file;
+        transfers::carried_by(self.state, self.event.id, file.transfer, file.blob)
+    }
+
+    /// The positions of the run's files that contain the received file.
+    pub(super) fn positions_of(&self, file: TransferId) -> &[u32] {
+        let positions = self.positions.get_or_init(|| {
+            let mut positions: BTreeMap<_, Vec<_>> = BTreeMap::new();
+            for position in 0..self.files.len() as u32 {
+                self.transfers_at(position)
+                    .into_iter()
+                    .for_each(|one| positions.entry(one).or_default().push(position));
+            }
+            positions
+        });
+        positions.get(&file).map_or(&[], Vec::as_slice)
     }
 
     /// Late files can bring back a delivery without its run. That delivery still works for the run's schedule.

@@ -29,8 +29,8 @@ impl Portion {
         self.0.first() == Some(&END)
     }
 
-    /// One piece for each name. The same names give the same pieces, in any order.
-    pub(super) fn cut(&self, names: &[&str]) -> Vec<Self> {
+    /// One piece of the portions for each name. The same names give the same pieces, in any order.
+    pub(super) fn cut(portions: &[Self], names: &[&str]) -> Vec<Self> {
         let mut numbered = BTreeSet::new();
         let mut counts = BTreeMap::new();
         let mut pieces = Vec::new();
@@ -42,8 +42,9 @@ impl Portion {
             pieces.push(piece);
         }
 
-        let way = short_digest_of(&format!("{numbered:?}")) >> 1;
-        pieces.into_iter().map(|piece| Self([&self.0[..], &[way, piece]].concat())).collect()
+        let way = short_digest_of(&format!("{portions:?} {numbered:?}")) >> 1;
+        let whole = Self::around(portions);
+        pieces.into_iter().map(|piece| Self([&whole.0[..], &[way, piece]].concat())).collect()
     }
 
     /// The detached signature that a step makes of these portions.
@@ -52,7 +53,7 @@ impl Portion {
     }
 
     /// The smallest portion that contains all of these.
-    pub(super) fn around(portions: &[Self]) -> Self {
+    fn around(portions: &[Self]) -> Self {
         let Some((first, others)) = portions.split_first() else { return Self::WHOLE };
         let shared = |other: &Self| first.0.iter().zip(&other.0).take_while(|(own, theirs)| own == theirs).count();
         let length = others.iter().map(shared).min().unwrap_or(first.0.len());
@@ -99,12 +100,12 @@ mod tests {
 
     #[test]
     fn only_the_pieces_of_one_cut_are_disjoint() {
-        let outer = Portion::WHOLE.cut(&["a", "b", "b"]);
-        let inner = outer[0].cut(&["a", "b"]);
-        let otherwise = Portion::WHOLE.cut(&["a", "c"]);
+        let outer = Portion::cut(&[Portion::WHOLE], &["a", "b", "b"]);
+        let inner = Portion::cut(&outer[..1], &["a", "b"]);
+        let otherwise = Portion::cut(&[Portion::WHOLE], &["a", "c"]);
         let signature = Portion::signature_of(&[Portion::WHOLE], 1);
 
-        assert_eq!(Portion::WHOLE.cut(&["b", "a", "b"])[1], outer[0]);
+        assert_eq!(Portion::cut(&[Portion::WHOLE], &["b", "a", "b"])[1], outer[0]);
         assert!(!overlap(&outer[0], &outer[1]) && !overlap(&outer[1], &outer[2]));
         assert!(!overlap(&inner[0], &inner[1]) && !overlap(&inner[1], &outer[1]));
         assert!(overlap(&inner[1], &outer[0]) && overlap(&inner[1], &Portion::WHOLE) && overlap(&inner[1], &inner[1]));
@@ -115,9 +116,9 @@ mod tests {
 
     #[test]
     fn joined_contents_stand_for_each_of_their_portions_once() {
-        let outer = Portion::WHOLE.cut(&["a", "b"]);
+        let outer = Portion::cut(&[Portion::WHOLE], &["a", "b"]);
         let signature = Portion::signature_of(&outer, 1);
-        let many = outer[0].cut(&["x"; JOINED_MAX + 1]);
+        let many = Portion::cut(&outer[..1], &["x"; JOINED_MAX + 1]);
 
         assert_eq!(Portion::joined([signature.clone(), many[0].clone(), outer[0].clone()]), outer[..1]);
         assert_eq!(Portion::joined([signature.clone()]), [signature]);

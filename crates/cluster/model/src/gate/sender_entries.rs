@@ -1,9 +1,11 @@
 //! Guarded files that their senders move or copy into a shared folder. No step delivers them, so the gate refuses a second entry.
 
 use super::passage::Recipient;
+use super::portion::Portion;
 use super::shares::{awaited_sharing, digest_of_share, has_entered_share};
 use crate::Feature;
 use crate::files::{FileRecord, OwnedPath, WayIn};
+use crate::ids::BlobId;
 use crate::names::{AccountName, FilePath};
 use crate::queue::EventRecord;
 use crate::runs;
@@ -80,8 +82,13 @@ impl<'a> SenderEntry<'a> {
             has_entered_share(state, file)
         };
         let entries = state.gate.standings.get(&file).map(|row| &row.shared_by_sender);
-        has_entered
-            || entries.is_some_and(|all| all.contains(&(self.digest(), self.file.blob)) || all.len() >= ENTRIES_MAX)
+        let own: Vec<_> = state.gate.portions_of(file, self.file.blob).iter().flat_map(Portion::overlaps).collect();
+        let digest = self.digest();
+        let overlaps = |entry: &(u64, BlobId)| {
+            let mut portions = state.gate.portions_of(file, entry.1).iter();
+            entry.0 == digest && portions.any(|portion| own.iter().any(|range| range.contains(portion)))
+        };
+        has_entered || entries.is_some_and(|all| all.len() >= ENTRIES_MAX || all.iter().any(overlaps))
     }
 
     /// Covers uploads into the folder that no record names, and the entries of earlier releases.

@@ -10,7 +10,7 @@ use super::passage::{Passage, Recipient};
 use super::ruling::Judge;
 use super::sender_entries::SenderEntry;
 use super::standing::is_shared;
-use crate::files::{FileRecord, WayIn};
+use crate::files::{FileRecord, OwnedPath, WayIn};
 use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::partners::Right;
@@ -141,8 +141,11 @@ pub(crate) fn check_name_in_share(
     let is_repetition = ((is_sender && file.fetched_ms.is_some()) || is_second_copy())
         && [from, to].iter().all(|path| state.share_around(account, path).is_some())
         && state.formats().has(crate::Feature::BalancedDays);
+    let may_repeat = |one: &FileRecord| {
+        SenderEntry::of(state, account, from, to, one).is_some_and(|entry| entry.may_repeat(state, way))
+    };
     let is_repetition = is_repetition
-        || SenderEntry::of(state, account, from, to, file).is_some_and(|entry| entry.may_repeat(state, way))
+        || super::packed_records(state, file).iter().chain([file]).any(may_repeat)
         || (way == WayIn::Copy && is_unnamed_payment(state, account, from));
     if is_repetition { Err(SharedAgain { path: from.clone() }.into()) } else { Ok(()) }
 }
@@ -233,10 +236,25 @@ pub(super) fn is_other_way(state: &State, one: &Recipient, other: &Recipient) ->
     shares_of(state, account).contains(digest)
 }
 
-/// Whether the recipients are two accounts that see the same shared folder.
+/// Whether the recipients are two accounts that see the same shared folder, or two shared folders of which one lies in the other.
 fn have_common_share(state: &State, one: &Recipient, other: &Recipient) -> bool {
-    let (Recipient::Account(one), Recipient::Account(other)) = (one, other) else { return false };
-    one != other && !shares_of(state, one).is_disjoint(&shares_of(state, other))
+    match (one, other) {
+        _ if one == other => false,
+        (Recipient::Account(one), Recipient::Account(other)) => {
+            !shares_of(state, one).is_disjoint(&shares_of(state, other))
+        }
+        (Recipient::SharedFolder(one), Recipient::SharedFolder(other)) => {
+            let both = share_with_digest(state, *one).zip(share_with_digest(state, *other));
+            both.is_some_and(|(one, other)| one.is_within(&other) || other.is_within(&one))
+        }
+        _ => false,
+    }
+}
+
+fn share_with_digest(state: &State, digest: u64) -> Option<OwnedPath<'_>> {
+    let mut shares = state.partners.groups().values().flat_map(|row| state.settings_of_group(row).own_shared_folders());
+    let share = shares.find(|share| digest_of_share(&share.owner, share.folder.as_str()) == digest)?;
+    Some(OwnedPath { owner: share.owner.clone(), path: share.folder.as_str().into() })
 }
 
 /// The digests of the shared folders that the account owns or sees.

@@ -11,13 +11,10 @@ use crate::transfers;
 
 /// Whether the worker must propose [`RunChange::NoteUpload`](crate::RunChange::NoteUpload) for the file at this position.
 pub fn must_record_upload(state: &State, event: &EventRecord, position: u32) -> bool {
-    let is_guarded = |file: crate::TransferId| {
-        transfers::carried_by(state, event.id, file).iter().any(|one| state.gate.is_guarded(*one))
-    };
+    let needs_record = |file| state.parameters.asks_when_in_doubt() || state.gate.is_guarded(file);
     crate::legacy::has_gate(state)
         && state.formats().has(Feature::BalancedDays)
-        && transfers::transfer_at(state, event, position)
-            .is_some_and(|file| state.parameters.asks_when_in_doubt() || is_guarded(file))
+        && transfers::carried_at(state, event, position).into_iter().any(needs_record)
 }
 
 /// The generation of the temporary file that the site must still have.

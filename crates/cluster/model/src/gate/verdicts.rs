@@ -76,8 +76,7 @@ pub(crate) fn note_guard(
     }
     track(state, event);
     let cut_offs_ms = state.runs.cut_offs_ms(event.id).to_vec();
-    let judged: BTreeSet<_> = state.runs.work_files(event).iter().map(|one| one.file.transfer).collect();
-    let judged: Vec<_> = judged.into_iter().flat_map(|file| transfers::carried_by(state, event.id, file)).collect();
+    let judged = transfers::carried_by_all(state, event.id, &state.runs.work_files(event));
     for file in judged.into_iter().filter(|file| !is_shared(*file)) {
         state.gate.change_standing(file, |row| {
             row.sender = Some(event.account.clone());

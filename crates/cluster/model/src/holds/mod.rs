@@ -25,5 +25,5 @@ pub(crate) use holding::{await_decision, hold_run};
 pub use holding::{check_not_held, held_event, held_siblings, transfers_held_by};
 pub use mail::announced_hold;
 pub(crate) use mail::queue_hold_mail;
-pub use withheld::is_withheld;
 pub(crate) use withheld::{bars_delivery, inferred_bar};
+pub use withheld::{contains_withheld, is_withheld};

@@ -64,3 +64,9 @@ pub fn is_withheld(state: &State, transfer: TransferId, route: Option<&Route>) -
     let evades_checks = |own: &Route| route.is_none_or(|route| checks(route) != checks(own));
     row.is_held() || ((is_barred(state, row) || unpassed_route(state, row).is_some_and(evades_checks)) && delivers())
 }
+
+/// Like [`is_withheld`], for an entry of a folder, which may be an archive of several files.
+pub fn contains_withheld(state: &State, entry: &crate::FileRecord, route: Option<&Route>) -> bool {
+    let packed = state.gate.packed_in(entry.transfer, entry.blob);
+    packed.chain([entry.identity()]).any(|file| is_withheld(state, file, route))
+}

@@ -242,8 +242,10 @@ pub(crate) fn note_left_out(
     position: u32,
     later: Option<TransferId>,
 ) {
-    let Some(file) = transfers::whole_transfer_at(state, event, position) else { return };
-    let files = transfers::carried_by(state, event.id, file);
+    if transfers::whole_transfer_at(state, event, position).is_none() {
+        return;
+    }
+    let files = transfers::carried_at(state, event, position);
     let kind = if later.is_some() { ClosureKind::Replaced } else { ClosureKind::Void };
     let reason = later.map(|later| format!("transfer {later} has delivered a later version")).unwrap_or_default();
     end(state, files, one_step(event, step), kind, &reason);

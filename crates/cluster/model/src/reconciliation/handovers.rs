@@ -85,7 +85,7 @@ impl<'a> DeliveringStep<'a> {
             let url = if let Step::Webhook(webhook) = step { Some(webhook.url.as_str()) } else { None };
             let receiver = placed.map(|one| vec![Addressee::Account(one.account.to_string())]);
             for destination in receiver.as_ref().unwrap_or(&named) {
-                for transfer in transfers::carried_by(state, event.id, file.transfer) {
+                for transfer in transfers::carried_by(state, event.id, file.transfer, file.blob) {
                     let own_name = (is_call(step) || *destination == Addressee::Links).then_some(&file.path);
                     let part = gate::digest_of_part(state, transfer, file.blob);
                     let source = match url {

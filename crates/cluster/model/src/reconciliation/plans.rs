@@ -154,9 +154,7 @@ pub(crate) fn note_plan(state: &mut State, id: EventId, first: u32, occasion: Oc
 
 /// The transfers that the run's present files consist of.
 pub(super) fn present_transfers(state: &State, event: &EventRecord) -> Vec<TransferId> {
-    let own: BTreeSet<_> = state.runs.work_files(event).iter().map(|one| one.file.transfer).collect();
-    let all: BTreeSet<_> = own.into_iter().flat_map(|file| transfers::carried_by(state, event.id, file)).collect();
-    all.into_iter().collect()
+    transfers::carried_by_all(state, event.id, &state.runs.work_files(event)).into_iter().collect()
 }
 
 /// Releases the selected files of a run that begins again. Call this while the run still has them.

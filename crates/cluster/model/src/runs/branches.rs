@@ -3,8 +3,6 @@
 //! A failed delivery is a dead letter of its own. The run stays blocked behind it, so one failure never makes two dead letters.
 //! `branch_operations` has the operators' actions.
 
-use std::collections::BTreeSet;
-
 use serde::{Deserialize, Serialize};
 
 use super::Runs;
@@ -139,8 +137,7 @@ pub(super) fn start_deliveries(state: &mut State, run: &EventRecord, step: u32) 
     let mut branches =
         known.unwrap_or(Branches { step, count, started: Vec::new(), has_new_failure: false, is_reporting: false });
     let files = state.runs.work_files(run);
-    let own: BTreeSet<_> = files.iter().map(|one| one.file.transfer).collect();
-    let carried: BTreeSet<_> = own.into_iter().flat_map(|id| transfers::carried_by(state, run.id, id)).collect();
+    let carried = transfers::carried_by_all(state, run.id, &files);
     let mut inherited = RunNotes { transfers: carried, ..RunNotes::default() };
     if let Some(notes) = state.runs.run_notes(run.id) {
         inherited.merged.clone_from(&notes.merged);

@@ -366,10 +366,7 @@ fn select_files(
     let mut own: BTreeSet<_> = files.iter().map(|one| (one.file.path.clone(), one.file.blob)).collect();
     for key @ (path, blob) in wanted.iter().filter(|one| own.insert((*one).clone())) {
         let row = state.file(&event.account, path).filter(|row| row.blob == *blob && !reserved.contains(key));
-        let is_withheld = |file| crate::holds::is_withheld(state, file, Some(&event.route));
-        let row = row.filter(|row| {
-            !is_withheld(row.identity()) && !state.gate.packed_in(row.transfer, row.blob).any(is_withheld)
-        });
+        let row = row.filter(|row| !crate::holds::contains_withheld(state, row, Some(&event.route)));
         let file = row.map(|row| {
             let transfer = if legacy::has_gate(state) { row.identity() } else { row.transfer };
             FileSubject { transfer, ..row.subject(path.clone()) }

@@ -39,7 +39,7 @@ pub(super) fn release_results(
     inputs: Inputs,
     naming: &mut Naming,
 ) -> Result<(), Rejection> {
-    crate::gate::trace_results(state, event, step, inputs);
+    crate::gate::trace_results(state, event, step, inputs)?;
     let mut files = state.runs.work_files(event);
     let has_work_area = event.route.has_work_area();
     let had_files = !files.is_empty();

@@ -70,8 +70,8 @@ pub(crate) use report::check_reports;
 pub use report::{Month, MonthlyFigures, ReportStart, Volume, report_start};
 use report::{ReportRow, merged};
 pub(crate) use run_names::{
-    carried_by, name_at_site, note_name, note_placed, note_results, note_selection, note_sent, transfer_at,
-    whole_transfer_at,
+    carried_at, carried_by, carried_by_all, name_at_site, note_name, note_placed, note_results, note_selection,
+    note_sent, transfer_at, whole_transfer_at,
 };
 pub use run_states::reason_of;
 pub(crate) use run_states::{

@@ -7,10 +7,10 @@ use super::counting::count_sent;
 use super::file_names::{DeliveryId, KnownName, NameBound, NameScope};
 use super::notes::{AddressedNote, TransferNote, send_notes};
 use crate::history::{self, Amendment};
-use crate::ids::{EventId, TransferId};
+use crate::ids::{BlobId, EventId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
-use crate::queue::EventRecord;
+use crate::queue::{EventRecord, FileSubject};
 use crate::routes::{ActionKind, Step};
 use crate::runs::WorkFile;
 use crate::state::State;
@@ -45,8 +45,10 @@ pub(crate) fn note_results(state: &mut State, event: &EventRecord, results: &[Wo
     let carrier = results.first().map(|one| one.file.transfer);
     let is_joint = |carrier: &TransferId| replaces_inputs && results.iter().all(|one| one.file.transfer == *carrier);
     if let Some(carrier) = carrier.filter(is_joint) {
-        let inputs: BTreeSet<_> = state.runs.work_files(event).iter().map(|one| one.file.transfer).collect();
-        let mut all: BTreeSet<_> = inputs.iter().flat_map(|input| carried_by(state, event.id, *input)).collect();
+        // The gate knows which of the results contain the files that an earlier run has packed.
+        let mut all: BTreeSet<_> = state.runs.work_files(event).iter().map(|one| one.file.transfer).collect();
+        let merged = state.runs.run_notes(event.id).and_then(|notes| notes.merged.as_ref());
+        all.extend(merged.filter(|(former, _)| all.contains(former)).into_iter().flat_map(|(_, others)| others));
         all.remove(&carrier);
         if !all.is_empty() {
             state.runs.change_notes(event.id, |notes| notes.merged = Some((carrier, all)));
@@ -59,7 +61,8 @@ pub(crate) fn note_results(state: &mut State, event: &EventRecord, results: &[Wo
 pub(crate) fn note_placed(state: &mut State, event: EventId, files: &[WorkFile]) {
     if legacy::has_full_records(state) {
         let name = |one: &WorkFile| (one.file.transfer, KnownName::in_account(&one.account, &one.file.path));
-        send_names(state, event, files.iter().map(name));
+        let names: Vec<_> = crate::gate::with_packed(state, files).iter().map(name).collect();
+        send_names(state, event, names.into_iter());
     }
 }
 
@@ -75,10 +78,12 @@ pub(crate) fn name_at_site(
     let done = state.runs.step_progress(event.id, step).done;
     let mut names = Vec::new();
     for (position, path) in (first..u32::MAX).zip(paths).filter(|(position, _)| *position >= done) {
-        let transfer = transfer_at(state, event, position).ok_or(Rejection::ConditionFailed)?;
+        let file = file_at(state, event, position).ok_or(Rejection::ConditionFailed)?;
         let delivery = DeliveryId { event: event.id, step, position };
         let place = NameScope::Site { site: site.to_owned(), delivery, sent_ms: None };
-        names.push((transfer, KnownName { path: path.clone(), place }));
+        let name = KnownName { path: path.clone(), place };
+        names.extend(state.gate.packed_in(file.transfer, file.blob).map(|packed| (packed, name.clone())));
+        names.push((file.transfer, name));
     }
     send_names(state, event.id, names.into_iter());
     crate::file_archive::note_outgoing(state, event, step, site, first, paths);
@@ -100,7 +105,8 @@ pub(crate) fn note_sent(state: &mut State, event: &EventRecord, step: u32, posit
     }
     let note = |position| -> Option<AddressedNote> {
         let delivery = DeliveryId { event: event.id, step, position };
-        let transfers = carried_by(state, event.id, transfer_at(state, event, position)?);
+        let file = file_at(state, event, position)?;
+        let transfers = carried_by(state, event.id, file.transfer, file.blob);
         Some((transfers, TransferNote::Sent { delivery, at_ms: state.header.clock_ms }))
     };
     let notes = positions.map_while(note).collect();
@@ -115,16 +121,24 @@ fn send_names(state: &mut State, event: EventId, names: impl Iterator<Item = (Tr
             names.push(name);
         }
     }
-    let note = |(transfer, names)| (carried_by(state, event, transfer), TransferNote::Names(names));
+    let named: BTreeSet<_> = by_transfer.keys().copied().collect();
+    let note = |(transfer, names): (TransferId, _)| {
+        let merged = merged_into(state, event, transfer).filter(|other| !named.contains(other));
+        ([transfer].into_iter().chain(merged).collect(), TransferNote::Names(names))
+    };
     let notes = by_transfer.into_iter().map(note).collect();
     send_notes(state, notes);
 }
 
-pub(crate) fn transfer_at(state: &State, event: &EventRecord, position: u32) -> Option<TransferId> {
+fn file_at<'a>(state: &'a State, event: &'a EventRecord, position: u32) -> Option<&'a FileSubject> {
     match state.runs.files().get(&event.id) {
-        Some(files) => files.get(position as usize).map(|one| one.file.transfer),
-        None => event.file().filter(|_| position == 0).map(|file| file.transfer),
+        Some(files) => files.get(position as usize).map(|one| &one.file),
+        None => event.file().filter(|_| position == 0),
     }
+}
+
+pub(crate) fn transfer_at(state: &State, event: &EventRecord, position: u32) -> Option<TransferId> {
+    file_at(state, event, position).map(|file| file.transfer)
 }
 
 /// Like [`transfer_at`], unless the file is one of several parts, which stand together.
@@ -133,11 +147,37 @@ pub(crate) fn whole_transfer_at(state: &State, event: &EventRecord, position: u3
     transfer_at(state, event, position).filter(|own| !neighbours.contains(&Some(*own)))
 }
 
-/// One of the run's transfers, plus the transfers whose files were merged into its file.
-pub(crate) fn carried_by(state: &State, event: EventId, transfer: TransferId) -> Vec<TransferId> {
+/// The transfers whose files this run has merged into those of `carrier`.
+fn merged_into(state: &State, event: EventId, carrier: TransferId) -> impl Iterator<Item = TransferId> {
     let merged = state.runs.run_notes(event).and_then(|notes| notes.merged.as_ref());
-    let others = merged.filter(|(carrier, _)| *carrier == transfer).into_iter().flat_map(|(_, others)| others);
-    let mut all = crate::gate::packed_with(state, event, transfer);
-    all.extend(others);
-    std::iter::once(transfer).chain(all).collect()
+    merged.filter(|(own, _)| *own == carrier).into_iter().flat_map(|(_, others)| others).copied()
+}
+
+/// The transfer of one of the run's files, plus those whose files were merged into its contents.
+pub(crate) fn carried_by(state: &State, event: EventId, transfer: TransferId, contents: BlobId) -> Vec<TransferId> {
+    let others: BTreeSet<_> =
+        merged_into(state, event, transfer).chain(state.gate.packed_in(transfer, contents)).collect();
+    std::iter::once(transfer).chain(others).collect()
+}
+
+/// Like [`carried_by`], for the file at this position; empty if there is none.
+pub(crate) fn carried_at(state: &State, event: &EventRecord, position: u32) -> Vec<TransferId> {
+    file_at(state, event, position)
+        .map(|file| carried_by(state, event.id, file.transfer, file.blob))
+        .unwrap_or_default()
+}
+
+/// Like [`carried_by`], for several files.
+pub(crate) fn carried_by_all<'a>(
+    state: &State,
+    event: EventId,
+    files: impl IntoIterator<Item = &'a WorkFile>,
+) -> BTreeSet<TransferId> {
+    let mut all = BTreeSet::new();
+    for WorkFile { file, .. } in files {
+        all.extend(state.gate.packed_in(file.transfer, file.blob).chain([file.transfer]));
+    }
+    let merged = state.runs.run_notes(event).and_then(|notes| notes.merged.as_ref());
+    all.extend(merged.filter(|(carrier, _)| all.contains(carrier)).into_iter().flat_map(|(_, others)| others));
+    all
 }

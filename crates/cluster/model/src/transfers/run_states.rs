@@ -66,9 +66,9 @@ pub fn reason_of<'a>(state: &'a State, event: &'a EventRecord) -> Option<Cow<'a,
 pub(crate) fn other_transfers(state: &State, event: &EventRecord) -> Vec<TransferId> {
     let own = event.file().map(|file| file.transfer);
     let noted = state.runs.run_notes(event.id).into_iter().flat_map(|notes| notes.transfers.iter().chain(&notes.row));
-    let present = state.runs.files().get(&event.id).into_iter().flatten().map(|one| &one.file.transfer);
-    let packed = event.file().into_iter().flat_map(|file| state.gate.packed_in(file.transfer, file.blob));
-    let mut transfers: Vec<_> = noted.chain(present).copied().chain(packed).filter(|id| Some(*id) != own).collect();
+    let files = state.runs.files().get(&event.id).into_iter().flatten().map(|one| &one.file).chain(event.file());
+    let present = files.flat_map(|file| state.gate.packed_in(file.transfer, file.blob).chain([file.transfer]));
+    let mut transfers: Vec<_> = noted.copied().chain(present).filter(|id| Some(*id) != own).collect();
     transfers.sort_unstable();
     transfers.dedup();
     transfers

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use super::deliveries::{DeliveryStatus, deliveries_of, left_out_notes};
 use super::marks::{MarkChange, change_mark};
 use super::notes::{TransferNote, send_notes};
-use super::run_names::carried_by;
+use super::run_names::carried_by_all;
 use super::run_states::other_run;
 use super::status::OtherRun;
 use super::transfer::{Transfer, TransferState};
@@ -84,7 +84,7 @@ pub(crate) fn delivered_files(state: &State, event: &EventRecord) -> BTreeSet<Tr
         let since_last = event.route.steps.get(last as usize..=open as usize);
         open > last && since_last.is_some_and(|steps| steps.iter().skip(1).all(tidies))
     };
-    delivered.into_iter().filter(|_| is_certain).flat_map(|file| carried_by(state, event.id, file)).collect()
+    carried_by_all(state, event.id, files.iter().filter(|one| is_certain && delivered.contains(&one.file.transfer)))
 }
 
 /// The files whose state follows from the records of the deliveries that the run's last delivering step has started.
@@ -96,8 +96,7 @@ fn shown_by_deliveries(state: &State, event: &EventRecord) -> BTreeSet<TransferI
     // A run that an operator ends has already forgotten its deliveries.
     let destinations = destinations_of(state, event, step);
     let has_records = |row: &Transfer| destinations.iter().all(|one| row.has_ended_delivery(event, one));
-    let own: BTreeSet<_> = files.iter().map(|one| one.file.transfer).collect();
-    let all = own.into_iter().flat_map(|file| carried_by(state, event.id, file));
+    let all = carried_by_all(state, event.id, files).into_iter();
     all.filter(|file| are_started || state.transfer(*file).is_some_and(has_records)).collect()
 }
 

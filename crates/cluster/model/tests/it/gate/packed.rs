@@ -81,3 +81,33 @@ fn each_payment_in_a_deleted_archive_is_lost() {
     assert_eq!(counts(&report(&state)), [0, 2, 0, 0, 2, 0]);
     assert_eq!(answered(&mut state), [Rejected, Rejected]);
 }
+
+#[test]
+fn the_signature_of_an_archive_repeats_none_of_its_payments() {
+    let mut state = packed();
+    apply(&mut state, [schedule("out", vec![action(ActionKind::Sign), send()])]);
+    let id = run_with(&mut state, "out/all.zip");
+    change(&mut state, id, result("out/all.zip.sig", 4));
+    change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Included });
+
+    assert_eq!([0, 1].map(|position| send_file(&mut state, id, position)), [Outcome::Done, Outcome::Done]);
+    ended(&mut state, id, WorkEnd::Done);
+    assert_eq!(counts(&report(&state)), [0, 2, 2, 0, 0, 0]);
+}
+
+#[test]
+fn the_files_that_a_step_makes_of_an_archive_leave_together_and_only_once() {
+    let mut state = packed();
+    apply(&mut state, [schedule("out", vec![action(ActionKind::Decompress), send()])]);
+    let id = run_with(&mut state, "out/all.zip");
+    change(&mut state, id, result("out/one", 4));
+    change(&mut state, id, result("out/two", 5));
+    change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    assert_eq!([0, 1].map(|position| send_file(&mut state, id, position)), [Outcome::Done, Outcome::Done]);
+    ended(&mut state, id, WorkEnd::Done);
+    answered(&mut state);
+
+    apply(&mut state, [schedule("out", vec![send()]), relocate("a", "spare/pay2", "out/pay2")]);
+    let id = run_with(&mut state, "out/pay2");
+    assert!(!deliver(&mut state, id));
+}
