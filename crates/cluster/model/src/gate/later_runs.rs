@@ -36,10 +36,21 @@ pub(crate) fn awaits_owner(state: &State, account: &AccountName, path: &FilePath
     let at = state.place(account, path.as_str());
     let Ok(path) = FilePath::parse(&at.path) else { return false };
     if state.gate.is_guarded(file) {
-        return wait_for_run(state, &at.owner, &path).is_some();
+        return wait_for_run(state, &at.owner, &path).is_some() || awaits_staging(state, &at.owner, &path, file);
     }
     let mut guarded = all_routes_of(state, &at.owner).filter(|route| route.has_guard());
     guarded.any(|route| !rests(state, &at.owner, route) && route.selects_for_guard(&path, false))
+}
+
+/// Whether a schedule of the account is yet to prepare the file for the one that delivers it.
+pub(crate) fn awaits_staging(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
+    let is_guarded = state.gate.is_guarded(file);
+    let mut routes = all_routes_of(state, account).filter(|route| !rests(state, account, route));
+    !is_shared(file)
+        && (is_guarded || all_routes_of(state, account).any(crate::Route::has_guard))
+        && routes.any(|route| route.stages(state, account, path, is_guarded))
+        && (!has_gone_beyond_shares(state, file) || super::has_waiting_part(state, file))
+        && state.owner_of(account, path.as_str()) == *account
 }
 
 /// Like [`awaits_owner`], if the folder belongs to another account.
@@ -52,6 +63,7 @@ pub(crate) fn awaits_other_owner(state: &State, account: &AccountName, path: &Fi
 /// Whether any later run is set up to deliver a file with this name.
 pub(super) fn is_awaited_at(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
     wait_for_run(state, account, path).is_some()
+        || awaits_staging(state, account, path, file)
         || awaited_sharing(state, account, file, std::slice::from_ref(path), None).is_some()
 }
 
@@ -88,7 +100,7 @@ fn stranded_contents(state: &State, event: &EventRecord, own: &FileSubject) -> B
     let was_awaited = |one: &FileSubject| {
         let outlook = awaited_sharing(state, account, file, std::slice::from_ref(&one.path), None);
         let was_for_delivery = leaves_its_files
-            && wait_for_run(state, account, &one.path).is_some()
+            && (wait_for_run(state, account, &one.path).is_some() || awaits_staging(state, account, &one.path, file))
             && state.queue.events_of_contents(one.blob).next().is_none();
         was_for_delivery || (outlook == Some(ShareOutlook::Certain) && (one == own || leaves_its_files))
     };

@@ -108,7 +108,9 @@ pub use fallbacks::is_finished_fallback;
 pub use flights::left_out;
 pub(crate) use flights::{doubt_flights, end_calls, forget_places, note_arrivals, note_send_state};
 pub(crate) use late::{LateFacts, LateStanding};
-pub(crate) use later_runs::{awaits_other_owner, awaits_owner, has_gone_beyond_shares, note_stranded_upload};
+pub(crate) use later_runs::{
+    awaits_other_owner, awaits_owner, awaits_staging, has_gone_beyond_shares, note_stranded_upload,
+};
 pub(crate) use lineage::{note_sources, trace_results};
 pub use lost_originals::LostOriginals;
 pub(crate) use lost_periods::{

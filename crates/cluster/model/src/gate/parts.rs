@@ -205,7 +205,7 @@ pub(super) fn note_parts(state: &mut State, event: &EventRecord, stranded: &BTre
     true
 }
 
-/// Records the parts that a run has selected for a delivery. Those that it is going to share begin without a fate.
+/// Records the parts that a run has selected for a delivery. Those that it is going to share or prepare begin without a fate.
 pub(crate) fn note_selected_parts(state: &mut State, event: &EventRecord, step: u32, files: &[WorkFile]) {
     let mut selected: BTreeMap<TransferId, Vec<&WorkFile>> = BTreeMap::new();
     for one in files.iter().filter(|one| is_taken_in_parts(state, one.file.transfer)) {
@@ -213,7 +213,11 @@ pub(crate) fn note_selected_parts(state: &mut State, event: &EventRecord, step: 
     }
     for (file, mut parts) in selected {
         let delivers = event.route.delivers_after(state, step as usize);
-        parts.retain(|one| delivers || event.route.sharing_of(state, &one.account, &one.file.path).is_some());
+        let passes_on = |path: &FilePath| {
+            event.route.sharing_of(state, &event.account, path).is_some()
+                || event.route.stages(state, &event.account, path, true)
+        };
+        parts.retain(|one| delivers || passes_on(&one.file.path));
         state.gate.change_standing(file, |row| {
             for blob in parts.iter().map(|one| one.file.blob) {
                 row.parts.remove(&blob);

@@ -246,6 +246,7 @@ pub(super) fn mark_if_awaited(
             && !state.gate.is_refused(file.transfer)
             && runs().all(|event| passing_steps(&event.route.steps).next().is_none())
             && (crate::routes::wait_for_run(state, account, path).is_some()
+                || super::awaits_staging(state, account, path, file.transfer)
                 || awaits_sharing(state, account, path, file.transfer)
                 || awaits_readers(state, account, path, file))
     };

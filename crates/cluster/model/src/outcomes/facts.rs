@@ -43,6 +43,7 @@ fn change(state: &mut State, account: &AccountName, file: TransferId, update: im
 pub(super) fn has_later_run(state: &State, one: &WorkFile, finished: Option<&Route>) -> bool {
     let path = &one.file.path;
     wait_for_run(state, &one.account, path).is_some()
+        || gate::awaits_staging(state, &one.account, path, one.file.transfer)
         || gate::awaits_own_guard(state, &one.account, path, one.file.transfer)
         || gate::awaited_sharing(state, &one.account, one.file.transfer, std::slice::from_ref(path), finished).is_some()
 }
@@ -85,7 +86,8 @@ pub(crate) fn note_selection(state: &mut State, event: &EventRecord, step: u32, 
             // The guard of a shared folder's owner makes a member's file readable, and a first guard may be all that a file awaits.
             let admits =
                 event.route.has_guard() && (row.account != event.account || !state.gate.is_guarded(one.file.transfer));
-            *row.work.runs.entry(event.id).or_default() |= delivers || shares || admits;
+            let stages = || event.route.stages(state, &event.account, &one.file.path, is_guarded);
+            *row.work.runs.entry(event.id).or_default() |= delivers || shares || admits || stages();
         });
     }
 }

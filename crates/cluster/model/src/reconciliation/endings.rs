@@ -8,7 +8,7 @@ use super::fact::{Affected, ClosureKind, FactKind, PartNews, WorkPhase};
 use super::handovers::note_doubts;
 use super::plans::{LaterRuns, lack_of_route, present_transfers};
 use super::recording::{is_recording, record};
-use super::shares::with_share;
+use super::shares::{with_share, with_staging};
 use crate::files::FileRecord;
 use crate::gate::Bar;
 use crate::ids::{BlobId, EventId, TransferId};
@@ -152,7 +152,9 @@ pub(super) fn end_facts(
             let finished = kind.is_completion().then_some(&*event.route);
             let is_open = || row.map_or_else(|| state.history.open_transfers().contains(&file), Transfer::is_owed);
             let sharing = crate::gate::awaited_sharing(state, &event.account, file, &paths, finished);
-            with_share(later.awaiting(&paths), sharing.filter(|one| *one == ShareOutlook::Certain || is_open()))
+            let awaited =
+                with_share(later.awaiting(&paths), sharing.filter(|one| *one == ShareOutlook::Certain || is_open()));
+            with_staging(state, &event.account, file, &paths, awaited)
         };
         let is_given_up = decides && event.file().is_none() && !kind.is_completion() && awaited.is_empty();
         if is_given_up && state.gate.bar_of(file).is_none() && crate::gate::has_entered_share(state, file) {

@@ -6,7 +6,7 @@ use super::addressee::Addressee;
 use super::endings::end_facts;
 use super::fact::{Affected, ClosureKind, DeliveryPlan, FactKind, Occasion, WorkPhase};
 use super::recording::{fact_now, is_recording, record};
-use super::shares::with_share;
+use super::shares::{with_share, with_staging};
 use super::values::values_of_name;
 use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
@@ -101,7 +101,7 @@ fn facts_of_name(state: &State, row: &Transfer, event: Option<EventId>, mark: Op
             _ => Vec::new(),
         };
         let sharing = crate::gate::awaited_sharing(state, &row.account, row.id, paths, None);
-        facts.push(rest(with_share(awaited, sharing)));
+        facts.push(rest(with_staging(state, &row.account, row.id, paths, with_share(awaited, sharing))));
     }
     facts
 }

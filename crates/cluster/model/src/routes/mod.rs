@@ -10,6 +10,7 @@
 //! | `changes` | saving and removing the routes of an account |
 //! | `shared_route` | routes for many accounts |
 //! | `version` | saved versions |
+//! | `staging` | schedules that prepare files for another one |
 //! | `unrouted` | the reasons why a file has no route |
 //! | `schedules` | firing schedules |
 //! | `passing_on` | the choice between a partner's own routes and those to the old server |
@@ -28,6 +29,7 @@ mod schedules;
 mod selector;
 mod shared_route;
 pub(crate) mod snapshot;
+mod staging;
 mod unrouted;
 mod version;
 

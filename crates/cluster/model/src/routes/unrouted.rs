@@ -40,30 +40,33 @@ pub(crate) enum ShareOutlook {
 /// The settings of `select`, `wait-for`, `copy`, `move`, `rename` and `afterwards` that tell which files a route reaches, and where they go.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Reach {
+pub(super) struct Reach {
     account: Option<String>,
     folder: Option<String>,
     names: Vec<String>,
     recursive: bool,
     include: bool,
     imported: bool,
-    fetched_before: Option<serde_json::Value>,
+    pub(super) fetched_before: Option<serde_json::Value>,
 }
 
 impl Reach {
-    fn of(settings: &str) -> Self {
+    pub(super) fn of(settings: &str) -> Self {
         serde_json::from_str(settings).unwrap_or_default()
     }
 
-    fn covers(&self, path: &FilePath, default_folder: &str) -> bool {
+    pub(super) fn covers(&self, path: &FilePath, default_folder: &str) -> bool {
+        let has_name = |pattern: &String| matches_pattern(&with_wildcards(pattern), path.file_name());
+        self.covers_folder(path, default_folder) && (self.names.is_empty() || self.names.iter().any(has_name))
+    }
+
+    pub(super) fn covers_folder(&self, path: &FilePath, default_folder: &str) -> bool {
         let wanted = with_wildcards(self.folder.as_deref().unwrap_or(default_folder).trim_matches('/'));
-        let is_in_folder = if self.recursive {
+        if self.recursive {
             std::iter::once("").chain(path.folders()).any(|folder| matches_pattern(&wanted, folder))
         } else {
             matches_pattern(&wanted, path.folders().last().unwrap_or_default())
-        };
-        let has_name = |pattern: &String| matches_pattern(&with_wildcards(pattern), path.file_name());
-        is_in_folder && (self.names.is_empty() || self.names.iter().any(has_name))
+        }
     }
 }
 

@@ -20,6 +20,7 @@
 //! | `senders` | files whose sender is gone, is not the run's account, or is unknown |
 //! | `shares`, `shared_uploads` | steps and partners that write into a shared folder |
 //! | `sites` | temporary files, refused files, and two sites for one folder |
+//! | `staging` | payments that one schedule prepares for another |
 //! | `upgrade` | the gate before and after the end of an upgrade |
 
 mod archives;
@@ -42,6 +43,7 @@ mod senders;
 mod shared_uploads;
 mod shares;
 mod sites;
+mod staging;
 mod upgrade;
 
 use flotilla_model::*;

@@ -1,0 +1,81 @@
+//! Payments that one schedule prepares for another.
+
+use flotilla_model::outcomes::FileOutcome::{Accepted, Rejected};
+
+use super::later_runs::{DELIVERED, ENDED, guard, remove, report, reported, run_with, schedule};
+use super::shares::place;
+use super::*;
+use crate::outcomes::{answer_route, answered};
+
+fn moving() -> Step {
+    step(ActionKind::Move, r#""folder":"out""#)
+}
+
+/// A payment in `in` has passed its guard. One schedule has these steps for that folder, and another sends the XML files in `out`.
+fn checked(preparation: Vec<Step>) -> State {
+    let mut state = cluster(vec![action(ActionKind::Guard)]);
+    let select = step(ActionKind::Select, r#""folder":"out","names":["*.xml"]"#);
+    let paying = route("a", "file.scheduled.pay", vec![action(ActionKind::Schedule), select, send()]);
+    apply(&mut state, [answer_route("a"), schedule("in", preparation), paying]);
+    let id = arrives(&mut state, "in/pay.xml", 1);
+    guard(&mut state, id);
+    ended(&mut state, id, WorkEnd::Done);
+    state
+}
+
+fn prepare(state: &mut State, to: &str) {
+    let id = run_with(state, "in/pay.xml");
+    change(state, id, place(&[to], true));
+    ended(state, id, WorkEnd::Done);
+}
+
+#[test]
+fn a_payment_is_open_and_unanswered_until_the_last_schedule_has_sent_it() {
+    let mut state = checked(vec![moving()]);
+    assert!(answered(&mut state).is_empty() && report(&state).has_open());
+    prepare(&mut state, "out/pay.xml");
+    assert!(answered(&mut state).is_empty() && report(&state).has_open());
+
+    apply(&mut state, [schedule("out", vec![send()])]);
+    let id = run_with(&mut state, "out/pay.xml");
+    assert!(deliver(&mut state, id));
+    assert_eq!((answered(&mut state), reported(&state)), (vec![Accepted], DELIVERED));
+}
+
+#[test]
+fn a_payment_that_is_deleted_at_either_stage_is_not_accepted() {
+    for folder in ["in", "out"] {
+        let mut state = checked(vec![moving()]);
+        if folder == "out" {
+            prepare(&mut state, "out/pay.xml");
+        }
+        apply(&mut state, [remove("a", &format!("{folder}/pay.xml"))]);
+        assert_eq!((answered(&mut state), reported(&state)), (vec![Rejected], ENDED), "{folder}");
+    }
+}
+
+#[test]
+fn a_payment_whose_new_name_no_schedule_takes_is_finished() {
+    let mut state = checked(vec![step(ActionKind::Move, r#""folder":"out","name":"{counter}.txt""#)]);
+    assert!(report(&state).has_open());
+    prepare(&mut state, "out/1.txt");
+    assert_eq!((answered(&mut state), reported(&state)), (vec![Accepted], DELIVERED));
+}
+
+#[test]
+fn only_steps_that_take_the_payment_to_the_last_schedule_keep_it_open() {
+    let copying = || step(ActionKind::Copy, r#""folder":"out""#);
+    let encrypting = step(ActionKind::Encrypt, r#""deletes_original":true"#);
+    let keeping = step(ActionKind::Afterwards, r#""original":"delete","results":"keep","folder":"out""#);
+    for (steps, is_open) in [
+        (vec![copying(), action(ActionKind::Delete)], true),
+        (vec![encrypting, moving()], true),
+        (vec![action(ActionKind::Compress), keeping], true),
+        (vec![copying()], false),
+        (vec![action(ActionKind::Compress), moving()], false),
+        (vec![step(ActionKind::Move, r#""folder":"done""#)], false),
+        (vec![moving(), action(ActionKind::Delete)], false),
+    ] {
+        assert_eq!(report(&checked(steps.clone())).has_open(), is_open, "{steps:?}");
+    }
+}
