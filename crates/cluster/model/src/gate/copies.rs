@@ -257,6 +257,30 @@ pub(crate) fn only_twin_at(state: &State, file: TransferId, site: &str) -> Optio
     (first.0 != file && delivered.next().is_none()).then_some(first)
 }
 
+fn recipient_at(destination: &Addressee, step: &crate::Step) -> Option<Recipient> {
+    match destination {
+        Addressee::Site(name) => Some(Recipient::Site(name.clone())),
+        Addressee::Account(name) => Some(Recipient::Account(name.clone())),
+        _ => Recipient::named_by(step),
+    }
+}
+
+/// Whether the destination has got some of the run's file at `position` under another name, or in another form.
+pub(crate) fn repeats_other_part(
+    state: &State,
+    event: &EventRecord,
+    step: u32,
+    position: u32,
+    file: TransferId,
+    destination: &Addressee,
+) -> bool {
+    if !state.gate.is_guarded(file) || state.gate.is_in_one_piece(file) {
+        return false;
+    }
+    let Some(passage) = Passage::of(state, event, step) else { return false };
+    recipient_at(destination, passage.step).is_some_and(|to| passage.repeats_other_part(position, file, &to))
+}
+
 /// A twin of the file that the destination of this step has got, or may have got.
 pub(crate) fn delivered_twin(
     state: &State,
@@ -265,7 +289,7 @@ pub(crate) fn delivered_twin(
     file: TransferId,
     destination: &Addressee,
 ) -> Option<TransferId> {
-    let recipient = Recipient::at(destination, event.route.steps.get(step as usize)?)?;
+    let recipient = recipient_at(destination, event.route.steps.get(step as usize)?)?;
     // One command may publish two twins. The older file then counts as the first.
     let is_simultaneous = |record: &DeliveryRecord| {
         matches!(recipient, Recipient::Account(_) | Recipient::Links)

@@ -99,7 +99,7 @@ pub(crate) use consent::{
 pub(crate) use continuations::{GrowingFile, note_detour};
 pub(crate) use copies::{
     RefusedCopy, delivered_twin, end_run, has_delivered_all, has_finished_last_send, lacks_only_report,
-    note_late_confirmation, note_late_refusal, only_twin_at, proves_absence,
+    note_late_confirmation, note_late_refusal, only_twin_at, proves_absence, repeats_other_part,
 };
 pub use downloads::depends_on_download;
 pub(crate) use downloads::{follow_download, is_read_back, note_filing};
@@ -118,7 +118,7 @@ pub(crate) use lost_periods::{
 };
 pub(crate) use old_fetches::{may_repeat_old_fetch, note_old_fetch, note_uncertain_download};
 pub(crate) use packed::{packed_records, with_packed};
-pub(crate) use part_copies::{digest_of_part, repeats_other_part};
+pub(crate) use part_copies::digest_of_part;
 pub(crate) use part_runs::{follow_parts, note_passed_parts};
 pub(crate) use parts::{has_waiting_part, mark_for_parts, note_selected_parts};
 pub(crate) use places::note_places;

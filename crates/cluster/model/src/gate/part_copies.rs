@@ -8,8 +8,6 @@ use super::passage::{Passage, Recipient};
 use super::portion::Portion;
 use super::{Gate, short_digest_of};
 use crate::ids::{BlobId, TransferId};
-use crate::queue::EventRecord;
-use crate::reconciliation::Addressee;
 use crate::state::State;
 
 /// The recorded deliveries in one range of portions.
@@ -62,6 +60,19 @@ impl Passage<'_> {
         let part = self.part_at(position);
         let key = |portion| DeliveryKey { file, recipient: recipient.clone(), portion, part };
         self.portions_at(position, file, recipient).into_iter().map(key).collect()
+    }
+
+    /// Whether the recipient has got some of the run's file at `position` under another name, or in another form.
+    pub(super) fn repeats_other_part(&self, position: u32, file: TransferId, recipient: &Recipient) -> bool {
+        let own = self.keys_at(position, file, recipient);
+        let is_copy = |key: &DeliveryKey, record: &DeliveryRecord| {
+            !own.contains(key)
+                && record.end != Some(RunEnd::InDoubt)
+                && (record.step == self.index || record.times_before(self.event.run_id()) > 0)
+        };
+        let ranges = own.iter().flat_map(|key| key.portion.overlaps());
+        let mut records = ranges.flat_map(|range| self.state.gate.records_within(file, recipient, range));
+        records.any(|(key, record)| is_copy(key, record))
     }
 
     fn times_before_run(&self, record: &DeliveryRecord) -> u32 {
@@ -139,28 +150,4 @@ pub(super) fn digest_of_portions(portions: &[Portion]) -> u64 {
 pub(crate) fn digest_of_part(state: &State, file: TransferId, contents: BlobId) -> Option<u64> {
     let portions = state.gate.traced_portions(file, contents).filter(|_| state.gate.is_guarded(file))?;
     (!portions.iter().any(Portion::is_whole)).then(|| digest_of_portions(portions))
-}
-
-/// Whether the destination has got some of the run's file at `position` under another name, or in another form.
-pub(crate) fn repeats_other_part(
-    state: &State,
-    event: &EventRecord,
-    step: u32,
-    position: u32,
-    file: TransferId,
-    destination: &Addressee,
-) -> bool {
-    if !state.gate.is_guarded(file) || state.gate.is_in_one_piece(file) {
-        return false;
-    }
-    let Some(passage) = Passage::of(state, event, step) else { return false };
-    let Some(recipient) = Recipient::at(destination, passage.step) else { return false };
-    let own = passage.keys_at(position, file, &recipient);
-    let is_copy = |(key, record): (&DeliveryKey, &DeliveryRecord)| {
-        !own.contains(key)
-            && record.end != Some(RunEnd::InDoubt)
-            && (record.step == step || record.times_before(event.run_id()) > 0)
-    };
-    let mut ranges = own.iter().flat_map(|key| key.portion.overlaps());
-    ranges.any(|range| state.gate.records_within(file, &recipient, range).any(is_copy))
 }

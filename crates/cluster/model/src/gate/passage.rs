@@ -12,7 +12,6 @@ use super::short_digest_of;
 use crate::ids::TransferId;
 use crate::names::FilePath;
 use crate::queue::{EventKind, EventRecord};
-use crate::reconciliation::Addressee;
 use crate::routes::{ActionKind, Destination, Step};
 use crate::runs::{DeliveryState, WorkFile};
 use crate::state::State;
@@ -33,14 +32,6 @@ pub(super) enum Recipient {
 }
 
 impl Recipient {
-    pub(super) fn at(destination: &Addressee, step: &Step) -> Option<Self> {
-        match destination {
-            Addressee::Site(name) => Some(Self::Site(name.clone())),
-            Addressee::Account(name) => Some(Self::Account(name.clone())),
-            _ => Self::named_by(step),
-        }
-    }
-
     /// `None` for `send`, `copy` and `move`, whose recipients may depend on the partner.
     pub(super) fn named_by(step: &Step) -> Option<Self> {
         Some(match step {

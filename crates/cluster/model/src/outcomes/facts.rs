@@ -65,8 +65,14 @@ fn is_left_to_schedule(state: &State, event: &EventRecord, one: &WorkFile) -> bo
         && has_later_run(state, one, None)
 }
 
-/// Records a name under which a later run may select the file.
+/// Records a name under which a later run may select the file, and the others that are packed in it.
 pub(crate) fn note_place(state: &mut State, one: &WorkFile) {
+    for named in gate::with_packed(state, std::slice::from_ref(one)).iter() {
+        note_own_place(state, named);
+    }
+}
+
+fn note_own_place(state: &mut State, one: &WorkFile) {
     if watches_of(state, one.file.transfer).next().is_some() && is_awaited(state, one) {
         change(state, &one.account, one.file.transfer, |_, row| {
             row.work.places.retain(|other| other != one);
@@ -79,7 +85,7 @@ pub(crate) fn note_place(state: &mut State, one: &WorkFile) {
 pub(crate) fn note_selection(state: &mut State, event: &EventRecord, step: u32, files: &[WorkFile]) {
     let delivers = event.route.delivers_after(state, step as usize);
     for one in files {
-        note_place(state, one);
+        note_own_place(state, one);
         change(state, &event.account, one.file.transfer, |state, row| {
             let is_guarded = event.route.has_guard() || state.gate.is_guarded(one.file.transfer);
             let shares = is_guarded && event.route.sharing_of(state, &event.account, &one.file.path).is_some();

@@ -62,9 +62,7 @@ pub(crate) fn give_name(
     let sender = run.map_or(&one.account, |run| &run.account);
     let arrival = Arrival::new(way, &one.account, &one.file.path, record, state.header.clock_ms);
     files::arrive(state, &Arrival { sender, run, sent_as: &sent_as, ..arrival }, Routing::None);
-    for named in crate::gate::with_packed(state, std::slice::from_ref(&one)).iter() {
-        crate::outcomes::note_place(state, named);
-    }
+    crate::outcomes::note_place(state, &one);
     Ok(one)
 }
 
