@@ -8,7 +8,6 @@ use crate::csv::{DELIMITERS, column_of, texts_of};
 use crate::csv_shifts::is_figure;
 use crate::remarks::{RowRemark, RowRemarks};
 use crate::rows::{Row, RowSource};
-use crate::wanted::TextTest;
 use crate::{ReadError, ReadPosition, ReadProblem};
 
 /// A row that may be shifted.
@@ -64,38 +63,60 @@ fn is_whole_number(text: &str) -> bool {
 
 /// Drops the sign or the currency that may follow an amount.
 fn without_unit(text: &str) -> &str {
+    // A point may end an abbreviation, as in `Fr.`.
+    let text = text.strip_suffix('.').filter(|rest| rest.ends_with(char::is_alphabetic)).unwrap_or(text);
     let number = text.trim_end_matches(char::is_alphabetic);
     let number = if text[number.len()..].chars().count() <= 4 { number } else { text };
     number.trim_end_matches(['-', '+', ' ', '\u{a0}', '€', '$', '£'])
 }
 
+/// The row's fields for each other delimiter that it has outside quotes.
+fn other_splits(line: &str, own: u8) -> impl Iterator<Item = Vec<&str>> {
+    let split_at = |other: &u8| {
+        let mut is_quoted = false;
+        let ends_field = |letter: char| {
+            is_quoted ^= letter == '"';
+            !is_quoted && letter == char::from(*other)
+        };
+        line.split(ends_field).map(|field| field.trim().trim_matches('"')).collect::<Vec<_>>()
+    };
+    DELIMITERS.iter().filter(move |other| **other != own).map(split_at).filter(|fields| fields.len() > 1)
+}
+
+fn meets_tests(fields: &[impl AsRef<str>], source: &RowSource) -> bool {
+    source
+        .tests()
+        .all(|(start, test)| fields.get(start).is_some_and(|text| test.is_equal(text.as_ref()) != test.is_negated))
+}
+
 /// Whether the sum's condition would choose the row if it were split at another delimiter.
 fn is_chosen_with_other_delimiter(row: &Row, texts: &[Cow<'_, str>], source: &RowSource) -> bool {
     let Some(own) = row.loose_delimiter else { return false };
-    // A row that has an excluded text was split correctly.
-    let is_excluded = |start: usize, test: &TextTest| {
-        test.is_negated && texts.get(start).is_some_and(|text| !text.is_empty() && test.is_equal(text))
-    };
-    let is_unmet =
-        |start: usize, test: &TextTest| test.is_equal(texts.get(start).map_or("", |text| text)) == test.is_negated;
-    if source.tests().any(|(start, test)| is_excluded(start, test))
-        || !source.tests().any(|(start, test)| is_unmet(start, test))
-    {
+    // A field that has an excluded text, or is empty, was split correctly.
+    let mut negated = source.tests().filter(|(_, test)| test.is_negated);
+    let is_excluded = negated.any(|(start, test)| texts.get(start).is_some_and(|text| test.is_equal(text)));
+    if is_excluded || meets_tests(texts, source) {
         return false;
     }
 
+    let is_entry = |fields: &[&str]| match source.span() {
+        Some((column, _)) => fields.get(column).is_some_and(|text| is_figure(text)),
+        None => texts.len() == 1 || (own == b',' && source.required_texts().next().is_some()),
+    };
     let line = texts.join(&char::from(own).to_string());
-    DELIMITERS.iter().filter(|other| **other != own).any(|other| {
-        let fields: Vec<_> = line.split(char::from(*other)).map(|field| field.trim().trim_matches('"')).collect();
-        let is_entry = match source.span() {
-            Some((column, _)) => fields.get(column).is_some_and(|text| is_figure(text)),
-            None => texts.len() == 1,
-        };
-        let is_met = |start: usize, test: &TextTest| {
-            fields.get(start).is_some_and(|text| test.is_equal(text) != test.is_negated)
-        };
-        fields.len() > 1 && is_entry && source.tests().all(|(start, test)| is_met(start, test))
-    })
+    other_splits(&line, own).any(|fields| is_entry(&fields) && meets_tests(&fields, source))
+}
+
+/// Whether the entry's amount is only the decimals of one that another delimiter would show, as in `Bob;1250,50`.
+fn is_rest_of_amount(row: &Row, texts: &[Cow<'_, str>], column: usize) -> bool {
+    let Some(before) = column.checked_sub(1).filter(|before| may_be_cut(row, *before)) else { return false };
+    if !texts.get(before).is_some_and(|text| text.bytes().any(|byte| byte != b',' && DELIMITERS.contains(&byte))) {
+        return false;
+    }
+    let is_amount = |text: &&str| {
+        text.split_once(',').is_some_and(|(units, decimals)| is_whole_number(units) && has_digits(decimals, 1..=2))
+    };
+    other_splits(&texts.join(","), b',').any(|fields| fields.get(column).is_some_and(is_amount))
 }
 
 /// The second field, if the first two read like `2.000,75`.
@@ -123,6 +144,10 @@ impl WidthSearch {
         let Some((column, _)) = source.span() else { return };
         let texts = texts_of(row);
         self.columns_min = Some(self.columns_min.map_or(texts.len(), |least| least.min(texts.len())));
+
+        if is_rest_of_amount(row, &texts, column) {
+            self.evident.get_or_insert((row.position, ReadProblem::OtherDelimiter));
+        }
 
         let fields = texts.get(column..).filter(|_| may_be_cut(row, column)).unwrap_or_default();
         let groups = later_groups(fields);
