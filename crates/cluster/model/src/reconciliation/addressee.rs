@@ -59,7 +59,7 @@ impl Addressee {
     }
 
     /// The destinations of a step in a route of this account.
-    pub(super) fn all_of(state: &State, account: &AccountName, step: &Step) -> Vec<Self> {
+    pub(crate) fn all_of(state: &State, account: &AccountName, step: &Step) -> Vec<Self> {
         if !step.passes_file_on() || step.makes_members() {
             return Vec::new();
         }

@@ -11,9 +11,6 @@ use crate::ids::{EventId, TransferId};
 use crate::state::State;
 use crate::transfers::{DeliveryId, Transfer};
 
-pub(super) const FORMER_SITE: &str =
-    "the old cluster may have delivered the file here, and the new one has chosen another site: ask the receiver";
-
 /// Whether a person or a site has answered that a file of this step has not arrived.
 fn denies(fact: &Fact, attempt: DeliveryId) -> bool {
     matches!(&fact.kind, FactKind::Denied(id) if id.event == attempt.event && id.step == attempt.step)
@@ -43,33 +40,23 @@ impl Transfer {
 
     /// The deliveries of an interrupted step that this cluster has ended without an arrival, a doubt or an answer.
     pub(crate) fn ended_unasked(&self, run: EventId, id: DeliveryId, only: Option<&Addressee>) -> Vec<Contest> {
-        let is_denied = self.facts().iter().any(|fact| denies(fact, id));
-        self.interruptions(run, id, only, |one| !is_denied && matches!(one.end, Some((_, Discharge::Ended(..)))))
-    }
-
-    /// The deliveries of an interrupted step, by the old cluster's own row.
-    pub(crate) fn left_open(&self, run: EventId, id: DeliveryId, only: Option<&Addressee>) -> Vec<Contest> {
-        self.interruptions(run, id, only, |one| one.end.is_none())
-    }
-
-    fn interruptions(
-        &self,
-        run: EventId,
-        id: DeliveryId,
-        only: Option<&Addressee>,
-        is_meant: impl Fn(&Obligation<'_>) -> bool,
-    ) -> Vec<Contest> {
-        let is_interrupted = |one: &&Obligation<'_>| {
+        let is_unasked = |one: &&Obligation<'_>| {
             one.run() == Some(run)
                 && only.map_or(one.work == Some((run, id.step)), |destination| destination == one.destination)
+                && matches!(one.end, Some((_, Discharge::Ended(..))))
                 && !one.is_doubted
-                && is_meant(one)
+                && !self.facts().iter().any(|fact| denies(fact, id))
         };
         let ledger = FileLedger::of(self.facts(), u64::MAX);
-        let found = ledger.obligations.iter().filter(is_interrupted);
-        found
-            .map(|one| Contest { kind: ContestKind::Interrupted, run, id, destination: one.destination.clone() })
-            .collect()
+        let ended = ledger.obligations.iter().filter(is_unasked);
+        ended.map(|one| Contest::interrupted(run, id, one.destination.clone())).collect()
+    }
+
+    /// The deliveries whose outcome this cluster has left unknown since this time.
+    pub(crate) fn doubts_since(&self, since_ms: u64) -> Vec<Contest> {
+        let copies = FileLedger::of(self.facts(), u64::MAX).copies;
+        let doubted = copies.iter().filter(|copy| !copy.is_certain && copy.at_ms >= since_ms).map(|copy| copy.handover);
+        doubted.map(|one| Contest::interrupted(one.run, one.id, one.destination.clone())).collect()
     }
 
     /// Whether a step after `on-failure` may have delivered the file since this time.
@@ -114,14 +101,20 @@ pub(crate) fn note_contests(state: &mut State, file: TransferId, contests: &[Con
 }
 
 impl Contest {
+    pub(crate) fn interrupted(run: EventId, id: DeliveryId, destination: Addressee) -> Self {
+        Self { kind: ContestKind::Interrupted, run, id, destination }
+    }
+
     /// The obligation under which the contest is listed; `None` if the other exceptions show the conflict already. `later` are the facts
     /// that follow it.
     pub(super) fn unlisted_in<'a>(&self, ledger: &'a FileLedger<'a>, later: &[Fact]) -> Option<&'a Obligation<'a>> {
         let mut there = ledger.obligations.iter().filter(|one| *one.destination == self.destination);
+        let is_shown =
+            || there.clone().filter_map(Obligation::exception_kind).any(|kind| kind <= ExceptionKind::OutcomeUnknown);
         let is_listed = match self.kind {
-            ContestKind::Sent | ContestKind::Interrupted => {
-                there.clone().filter_map(Obligation::exception_kind).any(|kind| kind <= ExceptionKind::OutcomeUnknown)
-            }
+            ContestKind::Sent => is_shown(),
+            // A run that is still open asks a person.
+            ContestKind::Interrupted => is_shown() || there.clone().any(|one| one.is_open() || one.is_delivered()),
             ContestKind::Refused => there.clone().filter(|one| one.run() == Some(self.run)).any(|one| {
                 one.is_given_up()
                     || matches!(one.end, Some((_, Discharge::Ended(ClosureKind::Rejected | ClosureKind::Withdrawn, _))))
@@ -132,11 +125,10 @@ impl Contest {
         there.next_back().filter(|_| !is_listed && (!is_denied || self.kind == ContestKind::Refused))
     }
 
-    /// Whether the contested step had this destination before its site was changed, so that the old cluster may have delivered there.
-    pub(super) fn may_have_served(&self, one: &Obligation<'_>) -> bool {
-        self.kind == ContestKind::Sent
-            && one.work == Some((self.run, self.id.step))
-            && *one.destination != self.destination
+    /// Whether the contest is listed in place of this obligation's own exception, which would deny the delivery.
+    pub(super) fn overrules(&self, one: &Obligation<'_>) -> bool {
+        self.kind == ContestKind::Interrupted
+            && *one.destination == self.destination
             && one.exception_kind() == Some(ExceptionKind::Skipped)
     }
 
@@ -148,7 +140,7 @@ impl Contest {
             ),
             ContestKind::Interrupted => (
                 ExceptionKind::OutcomeUnknown,
-                "the old cluster was lost during this delivery, so the file may have arrived: ask the receiver",
+                "the old cluster was lost before it knew the outcome of this delivery, so the file may have arrived: ask the receiver",
             ),
             ContestKind::Refused => (
                 ExceptionKind::Rejected,

@@ -140,7 +140,7 @@ impl Reconciler {
         self.check_completeness(row, &facts);
         let ledger = FileLedger::of(&facts, until_ms);
         self.list_late_refusals(row, &facts, &ledger);
-        self.list_contests(row, &facts, &ledger);
+        let contests = self.list_contests(row, &facts, &ledger);
         let is_counted = |one: &&Obligation<'_>| {
             // A needless delivery appears only if an earlier period has shown it as open.
             let was_never_shown = one.is_void() && one.opened_ms >= Some(since_ms);
@@ -165,13 +165,10 @@ impl Reconciler {
         for one in counted {
             self.result.total.count(one, since_ms, &sums);
             self.result.destinations.entry(one.destination.clone()).or_default().count(one, since_ms, &sums);
-            if let Some(kind) = one.exception_kind() {
+            if let Some(kind) = one.exception_kind().filter(|_| !contests.iter().any(|contest| contest.overrules(one)))
+            {
                 let mut exception = Exception { has_arrived, ..self.exception(row, one, kind) };
-                let is_contested = |fact: &Fact| matches!(&fact.kind, FactKind::Contested(contest) if fact.at_ms < until_ms && contest.may_have_served(one));
-                if facts.iter().any(is_contested) {
-                    exception.kind = ExceptionKind::OutcomeUnknown;
-                    exception.reason = super::contests::FORMER_SITE.to_owned();
-                } else if is_stopped_repetition(&ledger, one) {
+                if is_stopped_repetition(&ledger, one) {
                     exception.reason.push_str("; this was a repetition, and the destination has the file");
                 }
                 self.list(exception);
@@ -230,7 +227,14 @@ impl Reconciler {
         }
     }
 
-    fn list_contests(&mut self, row: &Transfer, facts: &[Fact], ledger: &FileLedger<'_>) {
+    /// Returns the listed contests.
+    fn list_contests<'a>(
+        &mut self,
+        row: &Transfer,
+        facts: &'a [Fact],
+        ledger: &FileLedger<'_>,
+    ) -> Vec<&'a super::Contest> {
+        let mut listed = Vec::new();
         let facts = &facts[..facts.partition_point(|fact| fact.at_ms < self.scope.until_ms)];
         for (index, fact) in facts.iter().enumerate() {
             if let FactKind::Contested(contest) = &fact.kind
@@ -246,8 +250,10 @@ impl Reconciler {
                     has_arrived: one.has_arrival,
                     ..exception
                 });
+                listed.push(&**contest);
             }
         }
+        listed
     }
 
     fn list_answer(&mut self, row: &Transfer, one: &Obligation<'_>, answer: &Fact) {

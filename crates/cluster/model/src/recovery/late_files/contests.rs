@@ -1,5 +1,7 @@
 //! Keeps the conflicts that the report names in the rows of their transfers, so that a reconciliation lists them too.
 
+use std::collections::BTreeSet;
+
 use super::change::LateEffect;
 use super::new_site::Sites;
 use super::old_site::OldSiteState;
@@ -12,6 +14,32 @@ use crate::routes::Step;
 use crate::transfers::DeliveryId;
 
 impl OldSiteState {
+    fn attempts_in_flight(&self, id: TransferId) -> Vec<(&EventRecord, DeliveryId)> {
+        let events = self.runs.get(id).iter().filter_map(|event| self.state.queue.events().get(event));
+        let mut attempts = Vec::new();
+        for event in events.filter(|event| matches!(event.state, EventState::Leased(_))) {
+            let deliveries = self.deliveries_in_run(event, id);
+            let unknown = deliveries.iter().filter(|one| one.state == LateDeliveryState::OutcomeUnknown);
+            attempts
+                .extend(unknown.map(|one| (event, DeliveryId { event: event.id, step: one.step - 1, position: 0 })));
+        }
+        attempts
+    }
+
+    /// The destinations that may have got the file since the sites parted, by this site's own settings.
+    fn unknown_outcomes(&self, id: TransferId) -> Vec<Contest> {
+        let row = self.state.transfers.get(&id);
+        let mut contests = row.map(|row| row.doubts_since(self.promotion.left_ms + 1)).unwrap_or_default();
+        for (event, attempt) in self.attempts_in_flight(id) {
+            let destinations = match event.delivery() {
+                Some(origin) => vec![origin.destination.clone().into()],
+                None => Addressee::all_of(&self.state, &event.account, &event.route.steps[attempt.step as usize]),
+            };
+            contests.extend(destinations.into_iter().map(|one| Contest::interrupted(event.run_id(), attempt, one)));
+        }
+        contests
+    }
+
     /// Whether the event may have been carrying out the contested delivery, or another way to its receiver. That leaves no fact.
     fn may_have_begun(&self, event: &EventRecord, id: TransferId, contest: &Contest) -> bool {
         let is_contested = |step: u32| match event.delivery() {
@@ -35,35 +63,39 @@ impl OldSiteState {
 }
 
 impl Sites<'_> {
-    /// The old site's attempts in flight that no run will ask about: a person has ended their deliveries at the new site, or the file
-    /// `is_sent_again`.
+    /// The old site's attempts in flight whose deliveries a person has ended at the new site, for example by a rejection.
+    fn ended_attempts(&self, id: TransferId) -> Vec<Contest> {
+        let Some(row) = self.new.transfers.get(&id) else { return Vec::new() };
+        let mut contests = Vec::new();
+        for (event, attempt) in self.old.attempts_in_flight(id) {
+            let destination = event.delivery().map(|origin| Addressee::from(origin.destination.clone()));
+            contests.extend(row.ended_unasked(event.run_id(), attempt, destination.as_ref()));
+        }
+        contests
+    }
+
+    /// The old site's unknown outcomes that no run will ask about. `contested` is the effect of [`Self::contests`].
     pub(super) fn interruptions(
         &self,
         id: TransferId,
         is_sent_again: bool,
+        contested: Option<&LateEffect>,
         remarks: &mut Vec<LateRemark>,
     ) -> Option<LateEffect> {
-        let site = if is_sent_again { &self.old.state } else { self.new };
-        let row = site.transfers.get(&id).filter(|_| self.new.formats().has(crate::Feature::BalancedDays))?;
-        let events = self.old.runs.get(id).iter().filter_map(|event| self.old.state.queue.events().get(event));
-        let mut contests = Vec::new();
-        for event in events.filter(|event| matches!(event.state, EventState::Leased(_))) {
-            let destination = event.delivery().map(|origin| Addressee::from(origin.destination.clone()));
-            let deliveries = self.old.deliveries_in_run(event, id);
-            for one in deliveries.iter().filter(|one| one.state == LateDeliveryState::OutcomeUnknown) {
-                let attempt = DeliveryId { event: event.id, step: one.step - 1, position: 0 };
-                contests.extend(if is_sent_again {
-                    row.left_open(event.run_id(), attempt, destination.as_ref())
-                } else {
-                    row.ended_unasked(event.run_id(), attempt, destination.as_ref())
-                });
-            }
-        }
-        if contests.is_empty() || remarks.contains(&LateRemark::DeliveredAtBothSites) {
+        if !self.new.formats().has(crate::Feature::BalancedDays) {
             return None;
         }
-        remarks.extend((!is_sent_again).then_some(LateRemark::InterruptedAtOldSite));
-        Some(LateEffect::Contests { file: id, contests })
+        let mut contests;
+        if is_sent_again || remarks.contains(&LateRemark::DeliveredAtBothSites) {
+            let listed = if let Some(LateEffect::Contests { contests, .. }) = contested { &contests[..] } else { &[] };
+            let mut seen: BTreeSet<_> = listed.iter().map(|one| one.destination.clone()).collect();
+            contests = self.old.unknown_outcomes(id);
+            contests.retain(|one| seen.insert(one.destination.clone()));
+        } else {
+            contests = self.ended_attempts(id);
+            remarks.extend((!contests.is_empty()).then_some(LateRemark::InterruptedAtOldSite));
+        }
+        (!contests.is_empty()).then_some(LateEffect::Contests { file: id, contests })
     }
 
     /// `twin` is the new site's transfer of the file, which is `id` itself unless the file was sent again. Drops the remark about a

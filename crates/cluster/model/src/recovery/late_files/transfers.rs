@@ -151,8 +151,10 @@ impl Planner<'_> {
             self.guard_against_repetition(id, successor, &mut effects, &mut remarks);
         }
         self.hold_copies(id, successor, &remarks, &mut effects);
-        effects.extend(sites.contests(id, successor.unwrap_or(id), &mut remarks));
-        effects.extend(sites.interruptions(id, successor.is_some_and(|successor| successor != id), &mut remarks));
+        let twin = successor.unwrap_or(id);
+        let contested = sites.contests(id, twin, &mut remarks);
+        let interrupted = sites.interruptions(id, twin != id, contested.as_ref(), &mut remarks);
+        effects.extend(contested.into_iter().chain(interrupted));
         if !effects.is_empty() {
             effects.extend(sites.standing_effect(id, &merges)?);
             for merge in &merges {

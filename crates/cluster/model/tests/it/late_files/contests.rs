@@ -83,28 +83,29 @@ fn an_interrupted_attempt_stays_unknown_although_the_file_was_sent_again_and_rej
 
     sites.restore();
     let reasons = unknown_outcomes(&sites.new);
-    assert!(matches!(&reasons[..], [reason] if reason.contains("lost during this delivery")), "{reasons:?}");
+    assert!(matches!(&reasons[..], [reason] if reason.contains("before it knew the outcome")), "{reasons:?}");
 }
 
 #[test]
-fn the_former_site_of_a_contested_step_is_not_listed_as_skipped() {
-    let own_site =
-        Step::Action { kind: ActionKind::Send, settings: r#"{"type":"send","site":"{partner.site}"}"#.to_owned() };
+fn the_former_site_of_a_contested_step_is_unknown_only_if_the_old_site_has_tried_it() {
+    let settings = r#"{"type":"send","site":"{partner.site}"}"#.to_owned();
     let with_site = |site: &str| crate::account_settings::with("a", vec![StoredSetting::Site(Some(name(site)))]);
-    let mut state = cluster(vec![own_site]);
-    let integration = Integration { kind: "site".to_owned(), ..Integration::default() };
-    let other = PutIntegration { name: name("other"), integration, expected_version: None, now_ms: CREATED_MS };
-    apply(&mut state, [Command::Integrations(other), with_site("site")]);
-    let event = arrives(&mut state, "pay", 1);
-    let mut sites = Sites::parting_at(state, &[]);
-    passes(&mut sites.old, 1000);
-    sends(&mut sites.old, event, &[(0, InDoubt)]);
-    apply(&mut sites.new, [with_site("other")]);
-    answers(&mut sites.new, event, ResolveAnswer::DoItAgain);
-    sends(&mut sites.new, event, &[(0, Delivered)]);
-    ended(&mut sites.new, event, WorkEnd::Done);
+    for (site_at_old, unknown) in [("site", 2), ("other", 1)] {
+        let mut state = cluster(vec![Step::Action { kind: ActionKind::Send, settings: settings.clone() }]);
+        let integration = Integration { kind: "site".to_owned(), ..Integration::default() };
+        let other = PutIntegration { name: name("other"), integration, expected_version: None, now_ms: CREATED_MS };
+        apply(&mut state, [Command::Integrations(other), with_site("site")]);
+        let event = arrives(&mut state, "pay", 1);
+        let mut sites = Sites::parting_at(state, &[]);
+        passes(&mut sites.old, 1000);
+        apply(&mut sites.old, [with_site(site_at_old)]);
+        sends(&mut sites.old, event, &[(0, InDoubt)]);
+        apply(&mut sites.new, [with_site("other")]);
+        answers(&mut sites.new, event, ResolveAnswer::DoItAgain);
+        sends(&mut sites.new, event, &[(0, Delivered)]);
+        ended(&mut sites.new, event, WorkEnd::Done);
 
-    sites.restore();
-    let reasons = unknown_outcomes(&sites.new);
-    assert!(reasons.iter().any(|reason| reason.contains("has chosen another site")), "{reasons:?}");
+        sites.restore();
+        assert_eq!(unknown_outcomes(&sites.new).len(), unknown, "{site_at_old}");
+    }
 }
