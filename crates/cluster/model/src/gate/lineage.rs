@@ -13,6 +13,9 @@ use crate::runs::{Inputs, WorkFile};
 use crate::state::State;
 use crate::transfers::carried_by;
 
+/// Files up to this size are taken for flags, such as `OK`, of which an archive may have several.
+const FLAG_BYTES_MAX: u64 = 32;
+
 /// The facts about one step's results.
 #[derive(Default)]
 struct Traces {
@@ -36,6 +39,11 @@ impl Gate {
 
     pub(super) fn traced_portions(&self, file: TransferId, contents: BlobId) -> Option<&[Portion]> {
         self.standings.get(&file)?.portions.get(&contents).map(Vec::as_slice)
+    }
+
+    /// The contents that steps have cut from the file. Some may be deleted.
+    pub(crate) fn pieces_of(&self, file: TransferId) -> impl Iterator<Item = BlobId> {
+        self.standings.get(&file).into_iter().flat_map(|row| row.portions.keys()).copied()
     }
 
     pub(super) fn has_portions(&self, file: TransferId) -> bool {
@@ -83,11 +91,24 @@ impl Derivation<'_> {
             let portions = Portion::joined(portions);
             let of_results = match names[..] {
                 [_] => vec![portions],
-                _ => Portion::cut(&portions, &names).into_iter().map(|piece| vec![piece]).collect(),
+                _ => self.pieces(&portions, &names, state.gate.is_guarded(file)),
             };
             traces.portions.entry(file).or_default().extend(contents().zip(of_results));
         }
         Ok(())
+    }
+
+    /// A guard that has judged the input has not compared the results, so equal ones count as one piece.
+    fn pieces(&self, portions: &[Portion], names: &[&str], is_judged: bool) -> Vec<Vec<Portion>> {
+        let mut first_with = BTreeMap::new();
+        let mut pieces = Vec::new();
+        for (WorkFile { file, .. }, mut piece) in self.results.iter().zip(Portion::cut(portions, names)) {
+            if is_judged && file.length > FLAG_BYTES_MAX {
+                piece = first_with.entry(file.sha256).or_insert(piece).clone();
+            }
+            pieces.push(vec![piece]);
+        }
+        pieces
     }
 }
 

@@ -18,6 +18,12 @@ impl Gate {
     pub(crate) fn packed_in(&self, carrier: TransferId, contents: BlobId) -> impl Iterator<Item = TransferId> {
         self.standings.get(&carrier).and_then(|row| row.packed.get(&contents)).into_iter().flatten().copied()
     }
+
+    /// Whether the entry is a form of the file, or an archive with it.
+    pub(crate) fn is_contained_in(&self, file: TransferId, entry: &FileRecord) -> bool {
+        let packed = || self.standings.get(&entry.transfer)?.packed.get(&entry.blob);
+        entry.transfer == file || packed().is_some_and(|others| others.contains(&file))
+    }
 }
 
 /// The files, followed by each archive once more for each other file in it.

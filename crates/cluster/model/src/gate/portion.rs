@@ -9,8 +9,6 @@ use super::short_digest_of;
 
 /// This number sorts after all cuts.
 const END: u64 = u64::MAX;
-/// Contents that join more portions than this stand for all that they were cut from.
-const JOINED_MAX: usize = 100;
 
 /// Two numbers for each cut that leads from the whole file to the portion: the way of cutting, and the piece. The pieces of one way are
 /// disjoint, and those of two ways may overlap. A signature begins with [`END`], which puts it outside the whole file.
@@ -71,7 +69,7 @@ impl Portion {
                 joined.push(portion);
             }
         }
-        if joined.len() > JOINED_MAX { vec![Self::around(&joined)] } else { joined }
+        joined
     }
 
     /// All portions that may share a payment with this one, as disjoint ranges. An archive has too many parts to compare each pair.
@@ -118,11 +116,10 @@ mod tests {
     fn joined_contents_stand_for_each_of_their_portions_once() {
         let outer = Portion::cut(&[Portion::WHOLE], &["a", "b"]);
         let signature = Portion::signature_of(&outer, 1);
-        let many = Portion::cut(&outer[..1], &["x"; JOINED_MAX + 1]);
+        let inner = Portion::cut(&outer[..1], &["x"; 3]);
 
-        assert_eq!(Portion::joined([signature.clone(), many[0].clone(), outer[0].clone()]), outer[..1]);
+        assert_eq!(Portion::joined([signature.clone(), inner[0].clone(), outer[0].clone()]), outer[..1]);
         assert_eq!(Portion::joined([signature.clone()]), [signature]);
-        assert_eq!(Portion::joined(many[1..].to_vec()).len(), JOINED_MAX);
-        assert_eq!(Portion::joined(many), outer[..1]);
+        assert_eq!(Portion::joined([inner.clone(), inner].concat()).len(), 3);
     }
 }

@@ -299,10 +299,12 @@ pub(crate) fn has_one_reference(state: &State, contents: BlobId) -> bool {
 fn end_wait(state: &mut State, file: TransferId, contents: BlobId) {
     let has_results = |row: &Transfer| {
         let mut stored = known_paths(row).filter_map(|path| state.file(&row.account, path));
-        stored.any(|other| other.transfer == file && other.blob != contents)
+        stored.any(|other| state.gate.is_contained_in(file, other) && other.blob != contents)
     };
+    // A row has no room for the names of all parts.
+    let has_parts = || state.gate.pieces_of(file).any(|blob| blob != contents && state.has_live_contents(blob));
     let may_wait = match state.transfer(file) {
-        Some(row) => row.is_owed() && !has_results(row),
+        Some(row) => row.is_owed() && !has_results(row) && !has_parts(),
         None => state.history.open_transfers().contains(&file),
     };
     if may_wait {

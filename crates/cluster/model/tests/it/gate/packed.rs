@@ -25,8 +25,8 @@ fn answered(state: &mut State) -> Vec<FileOutcome> {
     outcomes
 }
 
-/// Two guarded payments are in `out/all.zip`, and the second has a copy.
-fn packed() -> State {
+/// Two guarded payments are in `out/all.zip`, and the second may have a copy.
+fn packed(has_copy: bool) -> State {
     let mut state = cluster(vec![action(ActionKind::Guard)]);
     let paying = vec![action(ActionKind::Schedule), action(ActionKind::Select), send()];
     apply(&mut state, [answer_route("a"), route("a", "file.scheduled.pay", paying)]);
@@ -35,7 +35,7 @@ fn packed() -> State {
         change(&mut state, id, RunChange::Guard(Box::new(with_id(&blob.to_string()))));
         ended(&mut state, id, WorkEnd::Done);
     }
-    apply(&mut state, [copy_in("a", "pay2", "spare/pay2")]);
+    apply(&mut state, has_copy.then(|| copy_in("a", "pay2", "spare/pay2")));
     let id = batch(&mut state, action(ActionKind::Compress));
     change(&mut state, id, result("out/all.zip", 3));
     apply(&mut state, [schedule("out", vec![send()])]);
@@ -46,7 +46,7 @@ fn packed() -> State {
 
 #[test]
 fn each_payment_in_an_archive_waits_for_it_and_is_delivered_with_it() {
-    let mut state = crate::snapshots::golden_state("snapshot-v42-packed.bin", &packed());
+    let mut state = crate::snapshots::golden_state("snapshot-v42-packed.bin", &packed(true));
     assert_eq!(counts(&report(&state)), [0, 2, 0, 0, 0, 2]);
     assert_eq!(answered(&mut state), []);
 
@@ -62,7 +62,7 @@ fn each_payment_in_an_archive_waits_for_it_and_is_delivered_with_it() {
 
 #[test]
 fn an_archive_is_held_if_any_of_its_payments_has_left() {
-    let mut state = packed();
+    let mut state = packed(true);
     apply(&mut state, [relocate("a", "spare/pay2", "out/pay2")]);
     let id = run_with(&mut state, "out/pay2");
     assert!(deliver(&mut state, id));
@@ -76,15 +76,15 @@ fn an_archive_is_held_if_any_of_its_payments_has_left() {
 
 #[test]
 fn each_payment_in_a_deleted_archive_is_lost() {
-    let mut state = packed();
-    apply(&mut state, [remove("a", "spare/pay2"), remove("a", "out/all.zip")]);
+    let mut state = packed(false);
+    apply(&mut state, [remove("a", "out/all.zip")]);
     assert_eq!(counts(&report(&state)), [0, 2, 0, 0, 2, 0]);
     assert_eq!(answered(&mut state), [Rejected, Rejected]);
 }
 
 #[test]
 fn the_signature_of_an_archive_repeats_none_of_its_payments() {
-    let mut state = packed();
+    let mut state = packed(false);
     apply(&mut state, [schedule("out", vec![action(ActionKind::Sign), send()])]);
     let id = run_with(&mut state, "out/all.zip");
     change(&mut state, id, result("out/all.zip.sig", 4));
@@ -97,7 +97,7 @@ fn the_signature_of_an_archive_repeats_none_of_its_payments() {
 
 #[test]
 fn the_files_that_a_step_makes_of_an_archive_leave_together_and_only_once() {
-    let mut state = packed();
+    let mut state = packed(true);
     apply(&mut state, [schedule("out", vec![action(ActionKind::Decompress), send()])]);
     let id = run_with(&mut state, "out/all.zip");
     change(&mut state, id, result("out/one", 4));

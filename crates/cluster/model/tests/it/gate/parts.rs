@@ -296,3 +296,22 @@ fn a_part_and_its_copy_do_not_leave_in_one_run() {
     apply(&mut state, [Command::Runs(ChangeRun(ChangeRun { step: 1, ..select }))]);
     assert!([0, 1].into_iter().any(|position| send_file(&mut state, id, position) == STOPPED));
 }
+
+#[test]
+fn an_archive_with_more_parts_than_its_row_has_names_is_not_reported_as_deleted() {
+    let steps = vec![action(ActionKind::Guard), action(ActionKind::Decompress), action(ActionKind::Move)];
+    let mut state = cluster(steps);
+    apply(&mut state, [schedule("out", vec![send()])]);
+    let id = arrives(&mut state, "all.zip", 1);
+    super::later_runs::guard(&mut state, id);
+    let parts: Vec<_> = (0..1001).map(|number| format!("out/{number}")).collect();
+    for (blob, part) in (2..).zip(&parts) {
+        propose(&mut state, id, result(&part.replace("out", "in"), blob));
+    }
+    change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    change(&mut state, id, place(&parts.iter().map(String::as_str).collect::<Vec<_>>(), true));
+    ended(&mut state, id, WorkEnd::Done);
+
+    let kinds: Vec<_> = report(&state).exceptions.iter().map(|one| one.kind).collect();
+    assert_eq!(kinds, [ExceptionKind::Open]);
+}

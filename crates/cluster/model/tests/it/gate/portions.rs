@@ -213,3 +213,20 @@ fn a_detached_signature_leaves_with_its_payment() {
     ended(&mut state, id, WorkEnd::Done);
     assert_eq!(report(&state).exceptions, []);
 }
+
+#[test]
+fn equal_entries_of_an_archive_that_was_guarded_unopened_are_held_unless_they_are_flags() {
+    for (length, outcome) in [(32, Outcome::Done), (33, STOPPED)] {
+        let mut state = cluster(vec![action(ActionKind::Guard), action(ActionKind::Decompress), send()]);
+        let id = arrives(&mut state, "all.zip", 1);
+        guard(&mut state, id);
+        for (file, blob) in [("one", 2), ("two", 3)] {
+            let RunChange::HoldResult { mut result, holders } = result(file, blob) else { unreachable!() };
+            result.file.length = length;
+            change(&mut state, id, RunChange::HoldResult { result, holders });
+        }
+        change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+
+        assert_eq!([0, 1].map(|position| send_file(&mut state, id, position)), [Outcome::Done, outcome]);
+    }
+}
