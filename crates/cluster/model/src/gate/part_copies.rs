@@ -64,7 +64,7 @@ impl Passage<'_> {
 
     /// Whether the recipient has got some of the run's file at `position` under another name, or in another form.
     pub(super) fn repeats_other_part(&self, position: u32, file: TransferId, recipient: &Recipient) -> bool {
-        let own = self.keys_at(position, file, recipient);
+        let own = BTreeSet::from_iter(self.keys_at(position, file, recipient));
         let is_copy = |key: &DeliveryKey, record: &DeliveryRecord| {
             !own.contains(key)
                 && record.end != Some(RunEnd::InDoubt)

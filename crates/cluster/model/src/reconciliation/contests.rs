@@ -114,7 +114,10 @@ impl Contest {
         let is_listed = match self.kind {
             ContestKind::Sent => is_shown(),
             // A run that is still open asks a person.
-            ContestKind::Interrupted => is_shown() || there.clone().any(|one| one.is_open() || one.is_delivered()),
+            ContestKind::Interrupted => {
+                is_shown()
+                    || there.clone().any(|one| one.run() == Some(self.run) && (one.is_open() || one.is_delivered()))
+            }
             ContestKind::Refused => there.clone().filter(|one| one.run() == Some(self.run)).any(|one| {
                 one.is_given_up()
                     || matches!(one.end, Some((_, Discharge::Ended(ClosureKind::Rejected | ClosureKind::Withdrawn, _))))

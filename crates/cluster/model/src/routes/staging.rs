@@ -1,8 +1,11 @@
 //! Schedules that deliver nothing, but prepare files for one that does.
 
+use std::collections::BTreeSet;
+
 use serde::Deserialize;
 
 use super::action::ActionKind;
+use super::conditions::condition_of;
 use super::route::{Route, Step};
 use super::unrouted::Reach;
 use super::{all_routes_of, rests};
@@ -11,6 +14,8 @@ use crate::state::State;
 
 /// A file that passes more schedules before its delivery is followed only from the last ones.
 const STAGES_MAX: usize = 3;
+/// Beyond this many ways through a route, its further conditions count as met.
+const COURSES_MAX: usize = 16;
 
 /// The settings that tell where a step leaves a file.
 #[derive(Default, Deserialize)]
@@ -19,12 +24,14 @@ struct Placing {
     folder: Option<String>,
     name: Option<String>,
     deletes_original: bool,
+    detached: bool,
+    signature: Option<String>,
     original: Option<String>,
     results: Option<String>,
 }
 
 /// A place that a file is going to have. Placeholders stay in the path, where only a wildcard matches them.
-#[derive(Clone)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct ExpectedPlace {
     path: FilePath,
     /// Otherwise only the run knows the name.
@@ -49,79 +56,102 @@ impl ExpectedPlace {
     }
 }
 
-/// The places where these steps leave a selected file or its results. Steps that keep the original in place only make a side copy.
-fn places_after(steps: &[Step], start: &ExpectedPlace) -> Vec<ExpectedPlace> {
-    use ActionKind as K;
-    let mut places = Vec::new();
-    let mut present = Some(start.clone());
-    let mut is_original = true;
-    let mut takes_original = false;
-    for step in steps.iter().take_while(|step| step.kind() != "select" && **step != Step::OnFailure) {
-        let Some(place) = present.clone() else { break };
+/// One way in which the conditions of a run may lead a selected file.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Course {
+    /// `None` once the run's file is gone.
+    present: Option<ExpectedPlace>,
+    /// The places of copies and kept originals.
+    others: BTreeSet<ExpectedPlace>,
+    is_original: bool,
+    takes_original: bool,
+}
+
+impl Course {
+    fn after(mut self, step: &Step, start: &ExpectedPlace) -> Self {
+        use ActionKind as K;
+        let Some(place) = self.present.clone() else { return self };
         let Step::Action { kind, settings } = step else {
-            if matches!(step, Step::Command { returns_files: true, .. }) {
-                present = Some(place.after(&Placing::default(), false));
-                is_original = false;
-            }
-            continue;
+            let makes_results = matches!(step, Step::Command { returns_files: true, .. });
+            return if makes_results { self.with_results(&place, &Placing::default()) } else { self };
         };
         let placing: Placing = serde_json::from_str(settings).unwrap_or_default();
         match kind {
-            K::Copy => places.push(place.after(&placing, true)),
+            K::Copy => self.others.extend([place.after(&placing, true)]),
             K::Move | K::Rename | K::Delete => {
-                takes_original |= is_original;
-                present = (*kind != K::Delete).then(|| place.after(&placing, true));
+                self.takes_original |= self.is_original;
+                self.present = (*kind != K::Delete).then(|| place.after(&placing, true));
             }
+            K::Sign | K::Verify if placing.detached || placing.signature.is_some() => {}
             K::Compress | K::Decompress | K::Encrypt | K::Decrypt | K::Sign | K::Verify | K::Convert => {
-                takes_original |= is_original && placing.deletes_original;
-                is_original = false;
-                present = Some(place.after(&placing, false));
+                return self.with_results(&place, &placing);
             }
             K::Afterwards => {
                 let keeps_original = placing.original.as_deref() != Some("delete");
-                takes_original |= !keeps_original || placing.folder.is_some();
-                places.extend((keeps_original && placing.folder.is_some()).then(|| start.after(&placing, true)));
-                present = (placing.results.as_deref() == Some("keep")).then(|| place.after(&placing, true));
+                self.takes_original |= !keeps_original || placing.folder.is_some();
+                self.others.extend((keeps_original && placing.folder.is_some()).then(|| start.after(&placing, true)));
+                self.present = (placing.results.as_deref() == Some("keep")).then(|| place.after(&placing, true));
             }
             _ => {}
         }
-    }
-    if takes_original { places.into_iter().chain(present).collect() } else { Vec::new() }
-}
-
-/// A search for the schedule that delivers a prepared file.
-struct StageSearch<'a> {
-    state: &'a State,
-    account: &'a AccountName,
-}
-
-impl StageSearch<'_> {
-    /// `is_guarded`: a guard has judged the file before this route. `stages` may precede the delivery.
-    fn leads_to_delivery(&self, route: &Route, place: &ExpectedPlace, is_guarded: bool, stages: usize) -> bool {
-        let is_guarded = is_guarded || route.has_guard();
-        let mut selections = (0..route.steps.len()).filter(|index| place.is_selected_by(&route.steps[*index]));
-        selections.any(|index| {
-            if route.delivers_after(self.state, index) {
-                return is_guarded && stages < STAGES_MAX;
-            }
-            let is_taken = |next: &ExpectedPlace| {
-                let mut others = self.routes().filter(|other| other.steps != route.steps);
-                others.any(|other| self.leads_to_delivery(other, next, is_guarded, stages - 1))
-            };
-            stages > 0 && places_after(&route.steps[index + 1..], place).iter().any(is_taken)
-        })
+        self
     }
 
-    fn routes(&self) -> impl Iterator<Item = &Route> {
-        all_routes_of(self.state, self.account).filter(|route| !rests(self.state, self.account, route))
+    fn with_results(mut self, input: &ExpectedPlace, placing: &Placing) -> Self {
+        self.takes_original |= self.is_original && placing.deletes_original;
+        self.is_original = false;
+        self.present = Some(input.after(placing, false));
+        self
     }
 }
 
 impl Route {
+    /// The places where the steps after a selection may leave the file or its results. Steps that keep the original where it is only
+    /// make a side copy.
+    fn places_after(&self, selection: usize, start: &ExpectedPlace) -> BTreeSet<ExpectedPlace> {
+        let first =
+            Course { present: Some(start.clone()), others: BTreeSet::new(), is_original: true, takes_original: false };
+        let mut courses = BTreeSet::from([first]);
+        let later = self.steps.iter().enumerate().skip(selection + 1);
+        for (index, step) in later.take_while(|(_, step)| step.kind() != "select" && **step != Step::OnFailure) {
+            let may_skip = condition_of(&self.steps, index).is_some() && courses.len() < COURSES_MAX;
+            let skipping = if may_skip { courses.clone() } else { BTreeSet::new() };
+            courses = courses.into_iter().map(|course| course.after(step, start)).chain(skipping).collect();
+        }
+
+        let taking = courses.into_iter().filter(|course| course.takes_original);
+        taking.flat_map(|course| course.others.into_iter().chain(course.present)).collect()
+    }
+
+    fn selections_of(&self, place: &ExpectedPlace) -> impl Iterator<Item = usize> {
+        (0..self.steps.len()).filter(|index| place.is_selected_by(&self.steps[*index]))
+    }
+
+    /// The places where this route prepares a file, each with the answer to whether a guard has judged it by then.
+    fn prepared_places(&self, state: &State, place: &ExpectedPlace, is_guarded: bool) -> Vec<(ExpectedPlace, bool)> {
+        let preparing = self.selections_of(place).filter(|index| !self.delivers_after(state, *index));
+        let places = preparing.flat_map(|index| self.places_after(index, place));
+        places.map(|place| (place, is_guarded || self.has_guard())).collect()
+    }
+
     /// Whether this schedule takes the file away for another one, which delivers it after some guard has judged it.
     pub(crate) fn stages(&self, state: &State, account: &AccountName, path: &FilePath, is_guarded: bool) -> bool {
-        let place = ExpectedPlace { path: path.clone(), has_name: true };
-        state.formats().has(crate::Feature::BalancedDays)
-            && StageSearch { state, account }.leads_to_delivery(self, &place, is_guarded, STAGES_MAX)
+        if !state.formats().has(crate::Feature::BalancedDays) {
+            return false;
+        }
+        let mut places = self.prepared_places(state, &ExpectedPlace { path: path.clone(), has_name: true }, is_guarded);
+        let mut seen = BTreeSet::new();
+        for _ in 0..STAGES_MAX {
+            for (place, is_guarded) in std::mem::take(&mut places).into_iter().filter(|one| seen.insert(one.clone())) {
+                for route in all_routes_of(state, account).filter(|route| !rests(state, account, route)) {
+                    let delivers = route.selections_of(&place).any(|index| route.delivers_after(state, index));
+                    if delivers && (is_guarded || route.has_guard()) {
+                        return true;
+                    }
+                    places.extend(route.prepared_places(state, &place, is_guarded));
+                }
+            }
+        }
+        false
     }
 }

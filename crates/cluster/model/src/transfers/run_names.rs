@@ -121,11 +121,8 @@ fn send_names(state: &mut State, event: EventId, names: impl Iterator<Item = (Tr
             names.push(name);
         }
     }
-    let named: BTreeSet<_> = by_transfer.keys().copied().collect();
-    let note = |(transfer, names): (TransferId, _)| {
-        let merged = merged_into(state, event, transfer).filter(|other| !named.contains(other));
-        ([transfer].into_iter().chain(merged).collect(), TransferNote::Names(names))
-    };
+    let with_merged = |transfer| [transfer].into_iter().chain(merged_into(state, event, transfer)).collect();
+    let note = |(transfer, names)| (with_merged(transfer), TransferNote::Names(names));
     let notes = by_transfer.into_iter().map(note).collect();
     send_notes(state, notes);
 }

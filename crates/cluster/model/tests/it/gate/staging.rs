@@ -65,12 +65,25 @@ fn a_payment_whose_new_name_no_schedule_takes_is_finished() {
 #[test]
 fn only_steps_that_take_the_payment_to_the_last_schedule_keep_it_open() {
     let copying = || step(ActionKind::Copy, r#""folder":"out""#);
+    let condition =
+        || Step::When { selector: Box::default(), settings: r#"{"type":"when","values":["sum>1"]}"#.to_owned() };
     let encrypting = step(ActionKind::Encrypt, r#""deletes_original":true"#);
     let keeping = step(ActionKind::Afterwards, r#""original":"delete","results":"keep","folder":"out""#);
     for (steps, is_open) in [
         (vec![copying(), action(ActionKind::Delete)], true),
         (vec![encrypting, moving()], true),
         (vec![action(ActionKind::Compress), keeping], true),
+        (vec![step(ActionKind::Sign, r#""detached":true"#), moving()], true),
+        (
+            vec![
+                action(ActionKind::Read),
+                condition(),
+                moving(),
+                condition(),
+                step(ActionKind::Move, r#""folder":"review""#),
+            ],
+            true,
+        ),
         (vec![copying()], false),
         (vec![action(ActionKind::Compress), moving()], false),
         (vec![step(ActionKind::Move, r#""folder":"done""#)], false),
