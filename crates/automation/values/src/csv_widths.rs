@@ -92,10 +92,11 @@ fn meets_tests(fields: &[impl AsRef<str>], source: &RowSource) -> bool {
 /// Whether the sum's condition would choose the row if it were split at another delimiter.
 fn is_chosen_with_other_delimiter(row: &Row, texts: &[Cow<'_, str>], source: &RowSource) -> bool {
     let Some(own) = row.loose_delimiter else { return false };
-    // A field that has an excluded text, or is empty, was split correctly.
+    // A field that has an excluded text was split correctly, unless the row's own delimiters are only padding.
+    let is_padded = texts.len() > 1 && texts[1..].iter().all(|text| text.is_empty());
     let mut negated = source.tests().filter(|(_, test)| test.is_negated);
     let is_excluded = negated.any(|(start, test)| texts.get(start).is_some_and(|text| test.is_equal(text)));
-    if is_excluded || meets_tests(texts, source) {
+    if (is_excluded && !is_padded) || meets_tests(texts, source) {
         return false;
     }
 

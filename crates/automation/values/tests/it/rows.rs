@@ -213,6 +213,7 @@ fn a_row_that_another_delimiter_would_bring_into_a_sum_fails() {
         ("comma", "a=count([1=D])", "H,20270104\nD,Bob,\"10,50\"\n"),
         ("", "a=sum(3[3!=])|or:0", "H,20270104\nD;Bob;1250000.50\n"),
         ("comma", "a=sum(2[3=EUR])", "Ann;10,50;EUR\nBob,\"1250000,50\",EUR\n"),
+        ("comma", "a=sum(b[b!=])", "a;b;c\nAnn;10,50;\nBob,\"1250000,50\",;;\n"),
         ("comma", "a=count([1=D])", "D,Ann,\"10,50\"\nD;Bob;1250000,50\n"),
         ("comma", "a=sum(2[1!=T])", "Ann,\"10,50\"\nBob;1250000,50\n"),
     ] {
