@@ -1,12 +1,10 @@
 //! Refuses a move or a copy of a folder whose files would lie in the folder of a route without starting it.
 
-use std::collections::BTreeSet;
-
 use super::arrival::WayIn;
 use super::folder::{Entry, Folder, Walk};
 use super::lock::is_within;
 use super::routing::plan_new_name;
-use crate::gate::SenderEntry;
+use crate::gate::FolderEntries;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
 use crate::routes::{self, Route};
@@ -48,13 +46,12 @@ impl Relocation<'_> {
 
     fn check_each_file(&self, state: &State, folder: &Folder, now_ms: u64) -> Result<(), Rejection> {
         let mut new_events = 0;
-        let mut shared = BTreeSet::new();
+        let mut shared = FolderEntries::default();
         for (rest, file) in Walk::of(folder).files() {
             let Ok(from) = FilePath::parse(&format!("{}/{rest}", self.from)) else { continue };
             let Ok(to) = FilePath::parse(&format!("{}/{rest}", self.to)) else { continue };
             crate::gate::check_name_in_share(state, self.way, self.account, &from, &to, file)?;
-            let entry = SenderEntry::of(state, self.account, &from, &to, file);
-            if entry.is_some_and(|entry| entry.is_counted(state)) && !shared.insert((file.transfer, file.blob)) {
+            if !shared.add(state, self.account, &from, &to, file) {
                 return Err(SharedAgain { path: from }.into());
             }
             match plan_new_name(state, self.way, self.account, &from, &to, file, now_ms) {

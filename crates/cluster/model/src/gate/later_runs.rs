@@ -11,7 +11,7 @@ use crate::files::Walk;
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::{EventRecord, FileSubject};
-use crate::routes::{ShareOutlook, all_routes_of, passing_steps, rests, wait_for_run};
+use crate::routes::{Route, ShareOutlook, all_routes_of, passing_steps, rests, wait_for_run};
 use crate::runs::{self, WorkFile};
 use crate::state::State;
 use crate::transfers::{self, MarkChange, Undelivered};
@@ -40,17 +40,33 @@ pub(crate) fn awaits_owner(state: &State, account: &AccountName, path: &FilePath
     }
     let mut guarded = all_routes_of(state, &at.owner).filter(|route| route.has_guard());
     guarded.any(|route| !rests(state, &at.owner, route) && route.selects_for_guard(&path, false))
+        || awaits_staging(state, &at.owner, &path, file)
 }
 
-/// Whether a schedule of the account is yet to prepare the file for the one that delivers it.
-pub(crate) fn awaits_staging(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
+/// The routes that are going to deliver the file, after another schedule of the account has prepared it.
+pub(crate) fn routes_after_staging<'a>(
+    state: &'a State,
+    account: &'a AccountName,
+    path: &FilePath,
+    file: TransferId,
+) -> Vec<&'a Route> {
     let is_guarded = state.gate.is_guarded(file);
-    let mut routes = all_routes_of(state, account).filter(|route| !rests(state, account, route));
-    !is_shared(file)
-        && (is_guarded || all_routes_of(state, account).any(crate::Route::has_guard))
-        && routes.any(|route| route.stages(state, account, path, is_guarded))
-        && (!has_gone_beyond_shares(state, file) || super::has_waiting_part(state, file))
-        && state.owner_of(account, path.as_str()) == *account
+    if is_shared(file) || !(is_guarded || all_routes_of(state, account).any(Route::has_guard)) {
+        return Vec::new();
+    }
+    let routes = all_routes_of(state, account).filter(|route| !rests(state, account, route));
+    let mut found: Vec<_> = routes.flat_map(|route| route.prepares_for(state, account, path, is_guarded)).collect();
+    found.retain(|_| state.owner_of(account, path.as_str()) == *account);
+    found
+}
+
+/// Whether a schedule of the account is yet to prepare the file for its first delivery.
+pub(crate) fn awaits_staging(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
+    // A member's file has yet to leave the shared folder's owner.
+    let is_own = || state.gate.standings.get(&file).is_some_and(|row| row.sender.as_ref() == Some(account));
+    let has_left = || has_gone_beyond_shares(state, file) || (super::has_entered_share(state, file) && is_own());
+    !routes_after_staging(state, account, path, file).is_empty()
+        && (!has_left() || super::has_waiting_part(state, file))
 }
 
 /// Like [`awaits_owner`], if the folder belongs to another account.

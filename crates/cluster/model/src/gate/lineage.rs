@@ -9,6 +9,7 @@ use crate::TooManyFiles;
 use crate::ids::{BlobId, TransferId};
 use crate::outcome::Rejection;
 use crate::queue::{EventRecord, FileSubject};
+use crate::routes::{Route, all_routes_of};
 use crate::runs::{Inputs, WorkFile};
 use crate::state::State;
 use crate::transfers::carried_by;
@@ -20,7 +21,7 @@ const FLAG_BYTES_MAX: u64 = 32;
 #[derive(Default)]
 struct Traces {
     portions: BTreeMap<TransferId, BTreeMap<BlobId, Vec<Portion>>>,
-    /// The other guarded files in each result, by the result's own transfer.
+    /// The other received files in each result, by the result's own transfer.
     packed: BTreeMap<TransferId, BTreeMap<BlobId, BTreeSet<TransferId>>>,
 }
 
@@ -71,18 +72,23 @@ impl Derivation<'_> {
         let Some(carrier) = self.results.first().map(|one| one.file.transfer) else { return Ok(()) };
         let mut sources: BTreeMap<TransferId, Vec<Portion>> = BTreeMap::new();
         for WorkFile { file: input, .. } in &self.inputs {
-            for file in followed(state, event, input, carrier) {
+            for file in carried_by(state, event.id, input.transfer, input.blob) {
                 sources.entry(file).or_default().extend_from_slice(state.gate.portions_of(file, input.blob));
             }
         }
+        // A later run may take the results of files without a guard to one.
+        let may_meet_guard =
+            sources.len() > 1 && self.results.len() == 1 && all_routes_of(state, &event.account).any(Route::has_guard);
+        sources.retain(|file, _| {
+            !is_shared(*file) && (*file == carrier || may_meet_guard || state.gate.is_guarded(*file))
+        });
         // Each of the files may be in any result.
         if sources.len() > 1 && sources.len() * self.results.len() > state.limits.run_files {
             return Err(TooManyFiles { limit: state.limits.run_files as u64 }.into());
         }
 
         let contents = || self.results.iter().map(|one| one.file.blob);
-        let others: BTreeSet<_> =
-            sources.keys().copied().filter(|file| *file != carrier && state.gate.is_guarded(*file)).collect();
+        let others: BTreeSet<_> = sources.keys().copied().filter(|file| *file != carrier).collect();
         if !others.is_empty() && !is_shared(carrier) {
             traces.packed.entry(carrier).or_default().extend(contents().map(|blob| (blob, others.clone())));
         }
@@ -110,14 +116,6 @@ impl Derivation<'_> {
         }
         pieces
     }
-}
-
-/// The received files in these contents that need portions. A `carrier` without a guard is followed too, because a later run may take
-/// its parts to one.
-fn followed(state: &State, event: &EventRecord, contents: &FileSubject, carrier: TransferId) -> Vec<TransferId> {
-    let mut files = carried_by(state, event.id, contents.transfer, contents.blob);
-    files.retain(|file| !is_shared(*file) && (*file == carrier || state.gate.standings.contains(file)));
-    files
 }
 
 fn store(state: &mut State, traces: Traces) {

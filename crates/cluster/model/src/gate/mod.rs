@@ -110,6 +110,7 @@ pub(crate) use flights::{doubt_flights, end_calls, forget_places, note_arrivals,
 pub(crate) use late::{LateFacts, LateStanding};
 pub(crate) use later_runs::{
     awaits_other_owner, awaits_owner, awaits_staging, has_gone_beyond_shares, note_stranded_upload,
+    routes_after_staging,
 };
 pub(crate) use lineage::{note_sources, trace_results};
 pub use lost_originals::LostOriginals;
@@ -123,7 +124,7 @@ pub(crate) use part_runs::{follow_parts, note_passed_parts};
 pub(crate) use parts::{has_waiting_part, mark_for_parts, note_selected_parts};
 pub(crate) use places::note_places;
 pub(crate) use refusals::has_failed_to_send;
-pub(crate) use sender_entries::SenderEntry;
+pub(crate) use sender_entries::{FolderEntries, SenderEntry};
 pub(crate) use shared_uploads::{
     is_release_outdated, note_readable_upload, note_unread_upload, unread_upload, unshared_upload,
 };

@@ -87,7 +87,7 @@ impl Passage<'_> {
         if !gate.has_portions(file) {
             return keys.iter().any(|key| gate.deliveries.contains(key));
         }
-        let portions_at = |position: u32| gate.portions_of(file, self.files[position as usize].file.blob);
+        let contents_at = |position: u32| self.files[position as usize].file.sha256;
         let is_recorded = |key: &DeliveryKey| {
             let mut records = gate
                 .deliveries
@@ -95,7 +95,7 @@ impl Passage<'_> {
             records.next().is_some()
         };
         let mut earlier = self.positions_of(file).iter().take_while(|at| **at < position);
-        keys.iter().any(is_recorded) || earlier.any(|at| portions_at(*at) == portions_at(position))
+        keys.iter().any(is_recorded) || earlier.any(|at| contents_at(*at) == contents_at(position))
     }
 }
 

@@ -1,11 +1,13 @@
 //! Guarded files that their senders move or copy into a shared folder. No step delivers them, so the gate refuses a second entry.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::passage::Recipient;
 use super::portion::Portion;
-use super::shares::{awaited_sharing, digest_of_share, has_entered_share};
+use super::shares::{are_nested, awaited_sharing, digest_of_share, has_entered_share};
 use crate::Feature;
 use crate::files::{FileRecord, OwnedPath, WayIn};
-use crate::ids::BlobId;
+use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::EventRecord;
 use crate::runs;
@@ -21,6 +23,35 @@ pub(crate) struct SenderEntry<'a> {
     from: &'a FilePath,
     file: &'a FileRecord,
     share: OwnedPath<'static>,
+}
+
+/// The payments that the move or the copy of one folder brings into shared folders.
+#[derive(Default)]
+pub(crate) struct FolderEntries(BTreeMap<TransferId, BTreeSet<Portion>>);
+
+impl FolderEntries {
+    /// Returns whether the file repeats none of the earlier ones.
+    pub(crate) fn add(
+        &mut self,
+        state: &State,
+        account: &AccountName,
+        from: &FilePath,
+        to: &FilePath,
+        file: &FileRecord,
+    ) -> bool {
+        for one in super::packed_records(state, file).iter().chain([file]) {
+            if !SenderEntry::of(state, account, from, to, one).is_some_and(|entry| entry.is_counted(state)) {
+                continue;
+            }
+            let portions = state.gate.portions_of(one.transfer, one.blob);
+            let entered = self.0.entry(one.transfer).or_default();
+            if portions.iter().flat_map(Portion::overlaps).any(|range| entered.range(range).next().is_some()) {
+                return false;
+            }
+            entered.extend(portions.iter().cloned());
+        }
+        true
+    }
 }
 
 impl<'a> SenderEntry<'a> {
@@ -57,7 +88,7 @@ impl<'a> SenderEntry<'a> {
     }
 
     /// Whether the same contents may enter only once.
-    pub(crate) fn is_counted(&self, state: &State) -> bool {
+    fn is_counted(&self, state: &State) -> bool {
         self.is_by_sender(state) && self.is_payment(state)
     }
 
@@ -84,9 +115,11 @@ impl<'a> SenderEntry<'a> {
         let entries = state.gate.standings.get(&file).map(|row| &row.shared_by_sender);
         let own: Vec<_> = state.gate.portions_of(file, self.file.blob).iter().flat_map(Portion::overlaps).collect();
         let digest = self.digest();
+        let comes_from_outside = state.share_around(self.account, self.from).is_none();
         let overlaps = |entry: &(u64, BlobId)| {
             let mut portions = state.gate.portions_of(file, entry.1).iter();
-            entry.0 == digest && portions.any(|portion| own.iter().any(|range| range.contains(portion)))
+            (entry.0 == digest || (comes_from_outside && are_nested(state, entry.0, digest)))
+                && portions.any(|portion| own.iter().any(|range| range.contains(portion)))
         };
         has_entered || entries.is_some_and(|all| all.len() >= ENTRIES_MAX || all.iter().any(overlaps))
     }

@@ -243,12 +243,15 @@ fn have_common_share(state: &State, one: &Recipient, other: &Recipient) -> bool 
         (Recipient::Account(one), Recipient::Account(other)) => {
             !shares_of(state, one).is_disjoint(&shares_of(state, other))
         }
-        (Recipient::SharedFolder(one), Recipient::SharedFolder(other)) => {
-            let both = share_with_digest(state, *one).zip(share_with_digest(state, *other));
-            both.is_some_and(|(one, other)| one.is_within(&other) || other.is_within(&one))
-        }
+        (Recipient::SharedFolder(one), Recipient::SharedFolder(other)) => are_nested(state, *one, *other),
         _ => false,
     }
+}
+
+/// Whether one of the shared folders with these digests lies in the other.
+pub(super) fn are_nested(state: &State, one: u64, other: u64) -> bool {
+    let both = share_with_digest(state, one).zip(share_with_digest(state, other));
+    both.is_some_and(|(one, other)| one.is_within(&other) || other.is_within(&one))
 }
 
 fn share_with_digest(state: &State, digest: u64) -> Option<OwnedPath<'_>> {
@@ -279,7 +282,10 @@ pub(super) fn copy_by_other_way(
     let twins = gate.twins_of(file).into_iter().filter(|twin| !gate.are_lookalikes(file, *twin));
     twins.chain([file]).find(|other| {
         gate.records_of(*other).any(|(key, record)| {
-            is_other_way(state, &key.recipient, recipient) && record.times_before(event.run_id()) > 0
+            let is_nested = *other != file
+                && matches!(recipient, Recipient::SharedFolder(_))
+                && have_common_share(state, &key.recipient, recipient);
+            (is_nested || is_other_way(state, &key.recipient, recipient)) && record.times_before(event.run_id()) > 0
         })
     })
 }

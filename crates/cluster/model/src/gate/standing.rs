@@ -114,7 +114,7 @@ pub(super) struct Standing {
     /// Contents without an entry stand for the whole file.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) portions: BTreeMap<BlobId, Vec<super::portion::Portion>>,
-    /// The other guarded files in each archive that carries this file's transfer.
+    /// The other files in each archive that carries this file's transfer, if they have a guard or may meet one.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) packed: BTreeMap<BlobId, BTreeSet<TransferId>>,
 }

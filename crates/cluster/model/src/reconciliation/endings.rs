@@ -6,9 +6,9 @@ use super::addressee::Addressee;
 use super::collections::{is_left_to, note_collection};
 use super::fact::{Affected, ClosureKind, FactKind, PartNews, WorkPhase};
 use super::handovers::note_doubts;
-use super::plans::{LaterRuns, lack_of_route, present_transfers};
+use super::plans::{LaterRuns, lack_of_route, present_transfers, with_staging};
 use super::recording::{is_recording, record};
-use super::shares::{with_share, with_staging};
+use super::shares::with_share;
 use crate::files::FileRecord;
 use crate::gate::Bar;
 use crate::ids::{BlobId, EventId, TransferId};
@@ -152,9 +152,8 @@ pub(super) fn end_facts(
             let finished = kind.is_completion().then_some(&*event.route);
             let is_open = || row.map_or_else(|| state.history.open_transfers().contains(&file), Transfer::is_owed);
             let sharing = crate::gate::awaited_sharing(state, &event.account, file, &paths, finished);
-            let awaited =
-                with_share(later.awaiting(&paths), sharing.filter(|one| *one == ShareOutlook::Certain || is_open()));
-            with_staging(state, &event.account, file, &paths, awaited)
+            let awaited = with_staging(state, &event.account, file, &paths, later.awaiting(&paths));
+            with_share(awaited, sharing.filter(|one| *one == ShareOutlook::Certain || is_open()))
         };
         let is_given_up = decides && event.file().is_none() && !kind.is_completion() && awaited.is_empty();
         if is_given_up && state.gate.bar_of(file).is_none() && crate::gate::has_entered_share(state, file) {

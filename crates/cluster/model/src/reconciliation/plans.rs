@@ -6,7 +6,7 @@ use super::addressee::Addressee;
 use super::endings::end_facts;
 use super::fact::{Affected, ClosureKind, DeliveryPlan, FactKind, Occasion, WorkPhase};
 use super::recording::{fact_now, is_recording, record};
-use super::shares::{with_share, with_staging};
+use super::shares::with_share;
 use super::values::values_of_name;
 use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
@@ -61,6 +61,26 @@ impl<'a> LaterRuns<'a> {
     }
 }
 
+/// Adds the destinations of a file that has these names, and that a schedule is going to prepare for another one.
+pub(super) fn with_staging(
+    state: &State,
+    account: &AccountName,
+    file: TransferId,
+    paths: &[FilePath],
+    mut awaited: Vec<Addressee>,
+) -> Vec<Addressee> {
+    let routes: Vec<_> =
+        paths.iter().flat_map(|path| crate::gate::routes_after_staging(state, account, path, file)).collect();
+    if !routes.is_empty() {
+        let later = LaterRuns::of(state, account).0.into_iter().filter(|(route, _)| routes.contains(route));
+        // A route without a destination puts the file into a shared folder.
+        awaited.extend(later.flat_map(|(_, found)| if found.is_empty() { vec![Addressee::Mailbox] } else { found }));
+        awaited.sort();
+        awaited.dedup();
+    }
+    awaited
+}
+
 /// The reason, if the file waits for a route or for its final name.
 pub(super) fn lack_of_route<'a>(row: &Transfer, mark: Option<&'a Undelivered>) -> Option<&'a str> {
     match mark? {
@@ -101,7 +121,7 @@ fn facts_of_name(state: &State, row: &Transfer, event: Option<EventId>, mark: Op
             _ => Vec::new(),
         };
         let sharing = crate::gate::awaited_sharing(state, &row.account, row.id, paths, None);
-        facts.push(rest(with_staging(state, &row.account, row.id, paths, with_share(awaited, sharing))));
+        facts.push(rest(with_share(with_staging(state, &row.account, row.id, paths, awaited), sharing)));
     }
     facts
 }

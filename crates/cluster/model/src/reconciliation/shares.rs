@@ -5,7 +5,6 @@ use super::fact::{Affected, ClosureKind, FactKind, Handover, Occasion};
 use super::plans::owed;
 use super::recording::{is_recording, record};
 use crate::ids::{Sha256, TransferId};
-use crate::names::{AccountName, FilePath};
 use crate::queue::EventRecord;
 use crate::routes::{ShareOutlook, Step, passing_steps};
 use crate::state::State;
@@ -17,20 +16,6 @@ pub(super) fn with_share(mut awaited: Vec<Addressee>, sharing: Option<ShareOutlo
         Some(ShareOutlook::Certain) => awaited.push(Addressee::Mailbox),
         Some(ShareOutlook::Possible) if awaited.is_empty() => awaited.push(Addressee::Undecided),
         _ => {}
-    }
-    awaited
-}
-
-/// Keeps a file open that has one of these names, and whose destination only a later schedule than the next will show.
-pub(super) fn with_staging(
-    state: &State,
-    account: &AccountName,
-    file: TransferId,
-    paths: &[FilePath],
-    mut awaited: Vec<Addressee>,
-) -> Vec<Addressee> {
-    if awaited.is_empty() && paths.iter().any(|path| crate::gate::awaits_staging(state, account, path, file)) {
-        awaited.push(Addressee::Undecided);
     }
     awaited
 }
@@ -92,7 +77,7 @@ pub(crate) fn note_readable(state: &mut State, file: TransferId) {
     }
     let awaits_owner = state.transfer(file).is_some_and(|row| {
         super::endings::known_paths(row).any(|path| {
-            crate::runs::is_in_folder(state, &row.account, path, row.blob)
+            state.file(&row.account, path).is_some_and(|entry| entry.transfer == file)
                 && crate::gate::awaits_other_owner(state, &row.account, path, file)
         })
     });

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use super::action::ActionKind;
 use super::conditions::condition_of;
 use super::route::{Route, Step};
-use super::unrouted::Reach;
+use super::unrouted::{Reach, ShareOutlook};
 use super::{all_routes_of, rests};
 use crate::names::{AccountName, FilePath};
 use crate::state::State;
@@ -51,7 +51,9 @@ impl ExpectedPlace {
     fn is_selected_by(&self, step: &Step) -> bool {
         let Step::Action { kind: ActionKind::Select, settings } = step else { return false };
         let reach = Reach::of(settings);
+        // A schedule that waits for an age or a download only tidies up.
         reach.fetched_before.is_none()
+            && reach.older_than.is_none()
             && if self.has_name { reach.covers(&self.path, "") } else { reach.covers_folder(&self.path, "") }
     }
 }
@@ -134,24 +136,35 @@ impl Route {
         places.map(|place| (place, is_guarded || self.has_guard())).collect()
     }
 
-    /// Whether this schedule takes the file away for another one, which delivers it after some guard has judged it.
-    pub(crate) fn stages(&self, state: &State, account: &AccountName, path: &FilePath, is_guarded: bool) -> bool {
+    /// The routes for which this schedule takes the file away, and which deliver it after some guard has judged it.
+    pub(crate) fn prepares_for<'a>(
+        &self,
+        state: &'a State,
+        account: &'a AccountName,
+        path: &FilePath,
+        is_guarded: bool,
+    ) -> Vec<&'a Route> {
         if !state.formats().has(crate::Feature::BalancedDays) {
-            return false;
+            return Vec::new();
         }
         let mut places = self.prepared_places(state, &ExpectedPlace { path: path.clone(), has_name: true }, is_guarded);
         let mut seen = BTreeSet::new();
+        let mut delivering = Vec::new();
         for _ in 0..STAGES_MAX {
             for (place, is_guarded) in std::mem::take(&mut places).into_iter().filter(|one| seen.insert(one.clone())) {
                 for route in all_routes_of(state, account).filter(|route| !rests(state, account, route)) {
-                    let delivers = route.selections_of(&place).any(|index| route.delivers_after(state, index));
-                    if delivers && (is_guarded || route.has_guard()) {
-                        return true;
-                    }
+                    let delivers = route.selections_of(&place).any(|index| route.delivers_after(state, index))
+                        || (route.selections_of(&place).next().is_some()
+                            && route.sharing_of(state, account, &place.path) == Some(ShareOutlook::Certain));
+                    delivering.extend((delivers && (is_guarded || route.has_guard())).then_some(route));
                     places.extend(route.prepared_places(state, &place, is_guarded));
                 }
             }
         }
-        false
+        delivering
+    }
+
+    pub(crate) fn stages(&self, state: &State, account: &AccountName, path: &FilePath, is_guarded: bool) -> bool {
+        !self.prepares_for(state, account, path, is_guarded).is_empty()
     }
 }

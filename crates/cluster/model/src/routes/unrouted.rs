@@ -48,6 +48,7 @@ pub(super) struct Reach {
     include: bool,
     imported: bool,
     pub(super) fetched_before: Option<serde_json::Value>,
+    pub(super) older_than: Option<serde_json::Value>,
 }
 
 impl Reach {

@@ -142,6 +142,12 @@ pub(super) fn conclude(
 ) -> Result<(), Rejection> {
     let files = state.runs.work_files(event);
     let records: Vec<_> = files.iter().map(|one| record_of(state, one).cloned()).collect();
+    // An original whose last reference went before its results have names would count as lost.
+    let mut originals: Vec<_> = state.runs.originals(event).into_iter().map(|one| one.blob).collect();
+    originals.retain(|blob| {
+        conclusion.results.is_some() && crate::legacy::has_gate(state) && state.has_live_contents(*blob)
+    });
+    originals.iter().for_each(|blob| state.contents.refer_to(*blob));
     let mut kept = settle_originals(state, event, conclusion, naming)?;
     if let Some(paths) = &conclusion.results {
         if files.len() != paths.len() {
@@ -161,6 +167,7 @@ pub(super) fn conclude(
         set_work_files(state, event.id, results)?;
     }
     transfers::note_placed(state, event.id, &kept);
+    crate::contents::release_contents(state, originals);
     if let Some(keep_ms) = conclusion.keep_ms {
         kept.iter().for_each(|one| files::expire_after(state, event.id, one, keep_ms));
     }

@@ -111,3 +111,24 @@ fn the_files_that_a_step_makes_of_an_archive_leave_together_and_only_once() {
     let id = run_with(&mut state, "out/pay2");
     assert!(!deliver(&mut state, id));
 }
+
+#[test]
+fn a_guard_in_the_sending_schedule_judges_each_payment_of_the_archive() {
+    let mut state = cluster(vec![action(ActionKind::Read)]);
+    let paying = vec![action(ActionKind::Schedule), action(ActionKind::Select), action(ActionKind::Guard), send()];
+    apply(&mut state, [route("a", "file.scheduled.pay", paying)]);
+    for blob in [1, 2] {
+        let id = arrives(&mut state, &format!("pay{blob}"), blob);
+        ended(&mut state, id, WorkEnd::Done);
+    }
+    let id = batch(&mut state, action(ActionKind::Compress));
+    change(&mut state, id, result("out/all.zip", 3));
+    apply(&mut state, [schedule("out", guarded_with(send()))]);
+    change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    ended(&mut state, id, WorkEnd::Done);
+
+    let id = run_with(&mut state, "out/all.zip");
+    super::later_runs::guard(&mut state, id);
+    assert!(deliver(&mut state, id));
+    assert_eq!(counts(&report(&state)), [0, 2, 2, 0, 0, 0]);
+}

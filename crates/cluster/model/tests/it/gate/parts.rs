@@ -41,12 +41,16 @@ fn unpack(state: &mut State, sender: &str, folder: &str) -> EventId {
 }
 
 fn split_and_guard(state: &mut State, id: EventId, sender: &str, folder: &str) {
+    split_with(state, id, sender, folder, Inputs::Removed);
+}
+
+fn split_with(state: &mut State, id: EventId, sender: &str, folder: &str, inputs: Inputs) {
     for (part, blob) in PARTS {
         let RunChange::HoldResult { result, holders } = result(&format!("{folder}{part}"), blob) else { panic!() };
         let file = FileSubject { sha256: Sha256([blob as u8; 32]), ..result.file };
         change(state, id, RunChange::HoldResult { result: WorkFile { account: name(sender), file }, holders });
     }
-    change(state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    change(state, id, RunChange::ReleaseResults { inputs });
     let files = [with_id("1").files, with_id("2").files].concat();
     change(state, id, RunChange::Guard(Box::new(GuardCheck { files, ..with_id("1") })));
 }
@@ -314,4 +318,23 @@ fn an_archive_with_more_parts_than_its_row_has_names_is_not_reported_as_deleted(
 
     let kinds: Vec<_> = report(&state).exceptions.iter().map(|one| one.kind).collect();
     assert_eq!(kinds, [ExceptionKind::Open]);
+}
+
+#[test]
+fn a_members_archive_that_stays_in_the_share_is_open_until_its_parts_are_paid() {
+    let mut state = sharing(Vec::new());
+    let select = step(ActionKind::Select, r#""folder":"out","names":["x","y"]"#);
+    let paying = vec![action(ActionKind::Schedule), select, send(), action(ActionKind::Delete)];
+    let checks = vec![action(ActionKind::Decompress), action(ActionKind::Guard)];
+    apply(&mut state, [route("a", "file.scheduled.s", paying), route("b", "file.received", checks)]);
+    apply(&mut state, [stored("b", "payments/all.zip", 1, 1)]);
+    let id = claimed(&mut state, 1, 1)[0];
+    split_with(&mut state, id, "b", "payments/", Inputs::Left);
+    ended(&mut state, id, WorkEnd::Done);
+
+    for (part, _) in PARTS {
+        assert!(report(&state).has_open(), "{part}");
+        finish(&mut state, part, End::Paid);
+    }
+    assert_eq!(reported(&state), DELIVERED);
 }

@@ -55,11 +55,29 @@ fn a_payment_that_is_deleted_at_either_stage_is_not_accepted() {
 }
 
 #[test]
-fn a_payment_whose_new_name_no_schedule_takes_is_finished() {
+fn a_payment_whose_new_name_no_schedule_takes_is_listed_as_skipped() {
     let mut state = checked(vec![step(ActionKind::Move, r#""folder":"out","name":"{counter}.txt""#)]);
     assert!(report(&state).has_open());
     prepare(&mut state, "out/1.txt");
-    assert_eq!((answered(&mut state), reported(&state)), (vec![Accepted], DELIVERED));
+    assert_eq!((answered(&mut state), reported(&state)), (vec![Accepted], ENDED));
+}
+
+#[test]
+fn a_payment_that_afterwards_replaces_with_its_result_is_not_lost() {
+    let keeping = step(ActionKind::Afterwards, r#""original":"delete","results":"keep","folder":"out""#);
+    let mut state = checked(vec![action(ActionKind::Convert), keeping]);
+    let id = run_with(&mut state, "in/pay.xml");
+    change(&mut state, id, result("in/pay.xml", 2));
+    change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Left });
+    let results = Some(vec![path("out/pay.xml")]);
+    change(
+        &mut state,
+        id,
+        RunChange::Conclude(Conclusion { originals: OriginalFate::Deleted, results, keep_ms: None }),
+    );
+    ended(&mut state, id, WorkEnd::Done);
+
+    assert_eq!(reported(&state), [0, 1, 0, 0, 0, 1]);
 }
 
 #[test]
