@@ -101,11 +101,13 @@ fn is_chosen_with_other_delimiter(row: &Row, texts: &[Cow<'_, str>], source: &Ro
     }
 
     let is_entry = |fields: &[&str]| match source.span() {
-        Some((column, _)) => fields.get(column).is_some_and(|text| is_figure(text)),
+        // A note such as `invoices 1, 2` may be padded too.
+        Some((column, _)) => fields.get(column).is_some_and(|text| is_figure(text) && (!is_excluded || text.len() > 2)),
         None => texts.len() == 1 || (own == b',' && source.required_texts().next().is_some()),
     };
     let line = texts.join(&char::from(own).to_string());
-    other_splits(&line, own).any(|fields| is_entry(&fields) && meets_tests(&fields, source))
+    let line = if is_excluded { line.trim_end_matches(char::from(own)) } else { &line };
+    other_splits(line, own).any(|fields| is_entry(&fields) && meets_tests(&fields, source))
 }
 
 /// Whether the entry's amount is only the decimals of one that another delimiter would show, as in `Bob;1250,50`.

@@ -198,6 +198,7 @@ fn an_unquoted_decimal_comma_fails_although_the_row_is_no_wider() {
     check(CSV, "comma", "a=sum(b[a=Acme])", "a;b\nAcme;10,50\nAcme, Inc;5,00\n", "10.50");
     check(CSV, "comma", "a=sum(b)", "a,b\n\"A; B\",\"10,50\"\n", "10.50");
     check(CSV, "comma", "a=sum(b[b!=])", "a;b;c;d\nrent;500,00;;1.500,00\nAnn;;300,00;1.800,00\n", "500.00");
+    check(CSV, "comma", "a=sum(b[b!=])", "a;b;c\ninvoices 1, 2, 3;;\nAnn;10,50;\n", "10.50");
     check(CSV, "comma", "a=sum(2[1!=H])", "H;12,50\nD;10,50\n", "10.50");
     check(CSV, "comma", "a=sum(b)", "a,b,c\nAnn,\"10,50\",\"rent\nRE1; RE2\"\n", "10.50");
     check(CSV, "comma", "a=sum(2[1=D])", "Statement, January\nD;1250,50\n", "1250.50");
@@ -213,7 +214,7 @@ fn a_row_that_another_delimiter_would_bring_into_a_sum_fails() {
         ("comma", "a=count([1=D])", "H,20270104\nD,Bob,\"10,50\"\n"),
         ("", "a=sum(3[3!=])|or:0", "H,20270104\nD;Bob;1250000.50\n"),
         ("comma", "a=sum(2[3=EUR])", "Ann;10,50;EUR\nBob,\"1250000,50\",EUR\n"),
-        ("comma", "a=sum(b[b!=])", "a;b;c\nAnn;10,50;\nBob,\"1250000,50\",;;\n"),
+        ("comma", "a=sum(b[b!=])", "a;b;c\nAnn;10,50;\nBob,\"1250000,50\";;\n"),
         ("comma", "a=count([1=D])", "D,Ann,\"10,50\"\nD;Bob;1250000,50\n"),
         ("comma", "a=sum(2[1!=T])", "Ann,\"10,50\"\nBob;1250000,50\n"),
     ] {

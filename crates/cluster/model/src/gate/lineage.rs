@@ -77,13 +77,14 @@ impl Derivation<'_> {
             }
         }
         // A later run may take the results of files without a guard to one.
-        let may_meet_guard =
-            sources.len() > 1 && self.results.len() == 1 && all_routes_of(state, &event.account).any(Route::has_guard);
+        let may_meet_guard = sources.len() > 1
+            && sources.len() * self.results.len() <= state.limits.run_files
+            && all_routes_of(state, &event.account).any(Route::has_guard);
         sources.retain(|file, _| {
             !is_shared(*file) && (*file == carrier || may_meet_guard || state.gate.is_guarded(*file))
         });
         // Each of the files may be in any result.
-        if sources.len() > 1 && sources.len() * self.results.len() > state.limits.run_files {
+        if sources.len().min(self.results.len()) > 1 && sources.len() * self.results.len() > state.limits.run_files {
             return Err(TooManyFiles { limit: state.limits.run_files as u64 }.into());
         }
 

@@ -71,13 +71,17 @@ pub(super) fn with_staging(
 ) -> Vec<Addressee> {
     let routes: Vec<_> =
         paths.iter().flat_map(|path| crate::gate::routes_after_staging(state, account, path, file)).collect();
-    if !routes.is_empty() {
-        let later = LaterRuns::of(state, account).0.into_iter().filter(|(route, _)| routes.contains(route));
-        // A route without a destination puts the file into a shared folder.
-        awaited.extend(later.flat_map(|(_, found)| if found.is_empty() { vec![Addressee::Mailbox] } else { found }));
-        awaited.sort();
-        awaited.dedup();
+    let Some(first) = routes.first() else { return awaited };
+    // Only the prepared file's name shows which of several routes takes it.
+    if routes.iter().any(|other| other != first) {
+        return if awaited.is_empty() { vec![Addressee::Undecided] } else { awaited };
     }
+
+    let later = LaterRuns::of(state, account).0.into_iter().filter(|(route, _)| route == first);
+    // A route without a destination puts the file into a shared folder.
+    awaited.extend(later.flat_map(|(_, found)| if found.is_empty() { vec![Addressee::Mailbox] } else { found }));
+    awaited.sort();
+    awaited.dedup();
     awaited
 }
 

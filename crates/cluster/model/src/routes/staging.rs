@@ -51,11 +51,14 @@ impl ExpectedPlace {
     fn is_selected_by(&self, step: &Step) -> bool {
         let Step::Action { kind: ActionKind::Select, settings } = step else { return false };
         let reach = Reach::of(settings);
-        // A schedule that waits for an age or a download only tidies up.
         reach.fetched_before.is_none()
-            && reach.older_than.is_none()
             && if self.has_name { reach.covers(&self.path, "") } else { reach.covers_folder(&self.path, "") }
     }
+}
+
+/// Whether the `select` waits for an age. Its files have usually been delivered in another way.
+fn tidies_up(step: &Step) -> bool {
+    matches!(step, Step::Action { settings, .. } if Reach::of(settings).older_than.is_some())
 }
 
 /// One way in which the conditions of a run may lead a selected file.
@@ -131,7 +134,9 @@ impl Route {
 
     /// The places where this route prepares a file, each with the answer to whether a guard has judged it by then.
     fn prepared_places(&self, state: &State, place: &ExpectedPlace, is_guarded: bool) -> Vec<(ExpectedPlace, bool)> {
-        let preparing = self.selections_of(place).filter(|index| !self.delivers_after(state, *index));
+        let preparing = self
+            .selections_of(place)
+            .filter(|index| !self.delivers_after(state, *index) && !tidies_up(&self.steps[*index]));
         let places = preparing.flat_map(|index| self.places_after(index, place));
         places.map(|place| (place, is_guarded || self.has_guard())).collect()
     }

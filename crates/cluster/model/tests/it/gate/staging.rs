@@ -1,6 +1,7 @@
 //! Payments that one schedule prepares for another.
 
 use flotilla_model::outcomes::FileOutcome::{Accepted, Rejected};
+use flotilla_model::reconciliation::{Reconciler, ReconciliationScope};
 
 use super::later_runs::{DELIVERED, ENDED, guard, remove, report, reported, run_with, schedule};
 use super::shares::place;
@@ -109,4 +110,22 @@ fn only_steps_that_take_the_payment_to_the_last_schedule_keep_it_open() {
     ] {
         assert_eq!(report(&checked(steps.clone())).has_open(), is_open, "{steps:?}");
     }
+}
+
+#[test]
+fn a_payment_is_not_owed_to_each_schedule_that_might_take_its_new_name() {
+    let mut state = checked(vec![step(ActionKind::Move, r#""folder":"out","name":"{counter}.xml""#)]);
+    let select = step(ActionKind::Select, r#""folder":"out","names":["*.csv"]"#);
+    let other = vec![action(ActionKind::Schedule), select, step(ActionKind::Send, r#""site":"other""#)];
+    apply(&mut state, [crate::automation::service("other"), route("a", "file.scheduled.other", other)]);
+    let id = arrives(&mut state, "in/next.xml", 2);
+    change(&mut state, id, RunChange::Guard(Box::new(with_id("2"))));
+    ended(&mut state, id, WorkEnd::Done);
+    let id = run_with(&mut state, "in/next.xml");
+    change(&mut state, id, place(&["out/1.xml"], true));
+    ended(&mut state, id, WorkEnd::Done);
+
+    let mut reconciler = Reconciler::new(ReconciliationScope { until_ms: u64::MAX, ..Default::default() });
+    reconciler.add(state.transfer(TransferId(2)).unwrap());
+    assert_eq!(super::reconciliation::counts(&reconciler.finish()), [0, 1, 0, 0, 0, 1]);
 }
