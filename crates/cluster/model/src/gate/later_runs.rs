@@ -43,7 +43,7 @@ pub(crate) fn awaits_owner(state: &State, account: &AccountName, path: &FilePath
         || awaits_staging(state, &at.owner, &path, file)
 }
 
-/// The routes that are going to deliver the file, after another schedule of the account has prepared it.
+/// The routes that are going to make the file's first delivery, after another schedule of the account has prepared it.
 pub(crate) fn routes_after_staging<'a>(
     state: &'a State,
     account: &'a AccountName,
@@ -56,17 +56,18 @@ pub(crate) fn routes_after_staging<'a>(
     }
     let routes = all_routes_of(state, account).filter(|route| !rests(state, account, route));
     let mut found: Vec<_> = routes.flat_map(|route| route.prepares_for(state, account, path, is_guarded)).collect();
-    found.retain(|_| state.owner_of(account, path.as_str()) == *account);
-    found
-}
-
-/// Whether a schedule of the account is yet to prepare the file for its first delivery.
-pub(crate) fn awaits_staging(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
     // A member's file has yet to leave the shared folder's owner.
     let is_own = || state.gate.standings.get(&file).is_some_and(|row| row.sender.as_ref() == Some(account));
     let has_left = || has_gone_beyond_shares(state, file) || (super::has_entered_share(state, file) && is_own());
+    let is_open = || !has_left() || super::has_waiting_part(state, file);
+    if !found.is_empty() && (state.owner_of(account, path.as_str()) != *account || !is_open()) {
+        found.clear();
+    }
+    found
+}
+
+pub(crate) fn awaits_staging(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
     !routes_after_staging(state, account, path, file).is_empty()
-        && (!has_left() || super::has_waiting_part(state, file))
 }
 
 /// Like [`awaits_owner`], if the folder belongs to another account.

@@ -164,6 +164,11 @@ pub(crate) fn note_lost_name(state: &mut State, account: &AccountName, path: &Fi
         return;
     }
     super::packed::note_lost_archive(state, account, path, file);
+    for packed in super::packed_records(state, file) {
+        if !super::has_waiting_part(state, packed.transfer) {
+            crate::reconciliation::note_lost_name(state, account, &packed);
+        }
+    }
     let is_part = note_lost_part(state, account, path, file);
     if !super::has_waiting_part(state, file.transfer) {
         crate::reconciliation::note_lost_name(state, account, file);
