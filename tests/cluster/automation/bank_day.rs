@@ -163,7 +163,8 @@ async fn every_file_arrives_once_or_is_held_with_its_reason() -> Result<()> {
     let page = scene.wait_for("three payments are held", 0, "transfer list --state held", all_held).await?;
     let held = page["items"].as_array().context("no items")?;
     let held_for = |reason: &str| {
-        let found = held.iter().find(|row| row["holds"][0]["reason"].as_str().is_some_and(|text| text.contains(reason)));
+        let found =
+            held.iter().find(|row| row["holds"][0]["reason"].as_str().is_some_and(|text| text.contains(reason)));
         found.map(|row| row["id"].to_string()).with_context(|| format!("{reason}: {held:?}"))
     };
     scene.run(&format!("transfer reject {} --comment twice", held_for("has the same contents")?)).await?;
