@@ -61,28 +61,28 @@ impl<'a> LaterRuns<'a> {
     }
 }
 
-/// Adds the destinations of a file that has these names, and that a schedule is going to prepare for another one.
+/// The destinations of a file that has these names. Unless a run delivers it to the `awaited` ones, a schedule may prepare it for others.
 pub(super) fn with_staging(
     state: &State,
     account: &AccountName,
     file: TransferId,
     paths: &[FilePath],
-    mut awaited: Vec<Addressee>,
+    awaited: Vec<Addressee>,
 ) -> Vec<Addressee> {
+    if !awaited.is_empty() {
+        return awaited;
+    }
     let routes: Vec<_> =
         paths.iter().flat_map(|path| crate::gate::routes_after_staging(state, account, path, file)).collect();
     let Some(first) = routes.first() else { return awaited };
     // Only the prepared file's name shows which of several routes takes it.
     if routes.iter().any(|other| other != first) {
-        return if awaited.is_empty() { vec![Addressee::Undecided] } else { awaited };
+        return vec![Addressee::Undecided];
     }
 
-    let later = LaterRuns::of(state, account).0.into_iter().filter(|(route, _)| route == first);
+    let later = LaterRuns::of(state, account).0.into_iter().find(|(route, _)| route == first);
     // A route without a destination puts the file into a shared folder.
-    awaited.extend(later.flat_map(|(_, found)| if found.is_empty() { vec![Addressee::Mailbox] } else { found }));
-    awaited.sort();
-    awaited.dedup();
-    awaited
+    later.map_or(awaited, |(_, found)| if found.is_empty() { vec![Addressee::Mailbox] } else { found })
 }
 
 /// The reason, if the file waits for a route or for its final name.

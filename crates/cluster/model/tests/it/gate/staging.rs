@@ -129,3 +129,21 @@ fn a_payment_is_not_owed_to_each_schedule_that_might_take_its_new_name() {
     reconciler.add(state.transfer(TransferId(2)).unwrap());
     assert_eq!(super::reconciliation::counts(&reconciler.finish()), [0, 1, 0, 0, 0, 1]);
 }
+
+#[test]
+fn a_payment_that_a_schedule_pays_directly_is_not_owed_to_a_chain_beside_it() {
+    let mut state = cluster(vec![action(ActionKind::Guard)]);
+    let selecting = |folder: &str, last: Step| {
+        vec![action(ActionKind::Schedule), step(ActionKind::Select, &format!(r#""folder":"{folder}""#)), last]
+    };
+    let sweeping = route("a", "file.scheduled.sweep", selecting("in", moving()));
+    let storing = route("a", "file.scheduled.store", selecting("out", step(ActionKind::Send, r#""site":"other""#)));
+    apply(&mut state, [crate::automation::service("other"), sweeping, storing, schedule("in", vec![send()])]);
+    let id = arrives(&mut state, "in/pay.xml", 1);
+    guard(&mut state, id);
+    ended(&mut state, id, WorkEnd::Done);
+
+    let id = run_with(&mut state, "in/pay.xml");
+    assert!(deliver(&mut state, id));
+    assert_eq!(reported(&state), DELIVERED);
+}
