@@ -70,7 +70,7 @@ fn without_unit(text: &str) -> &str {
     number.trim_end_matches(['-', '+', ' ', '\u{a0}', '€', '$', '£'])
 }
 
-/// The row's fields for each other delimiter that it has outside quotes.
+/// The ways in which other delimiters would split the row. Delimiters within quotes do not count.
 fn other_splits(line: &str, own: u8) -> impl Iterator<Item = Vec<&str>> {
     let split_at = |other: &u8| {
         let mut is_quoted = false;

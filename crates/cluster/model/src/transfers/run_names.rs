@@ -157,7 +157,7 @@ pub(crate) fn carried_by(state: &State, event: EventId, transfer: TransferId, co
     std::iter::once(transfer).chain(others).collect()
 }
 
-/// Like [`carried_by`], for the file at this position; empty if there is none.
+/// The transfers in the file at this position. The list is empty if the run has no such file.
 pub(crate) fn carried_at(state: &State, event: &EventRecord, position: u32) -> Vec<TransferId> {
     file_at(state, event, position)
         .map(|file| carried_by(state, event.id, file.transfer, file.blob))
