@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 use std::ops::RangeInclusive;
 
-use crate::csv::{DELIMITERS, column_of, texts_of};
+use crate::csv::{column_of, texts_of};
 use crate::csv_shifts::is_figure;
 use crate::remarks::{RowRemark, RowRemarks};
 use crate::rows::{Row, RowSource};
@@ -33,12 +33,12 @@ pub(crate) struct WidthSearch {
     evident: Option<(ReadPosition, ReadProblem)>,
 }
 
-fn has_digits(text: &str, counts: RangeInclusive<usize>) -> bool {
+pub(crate) fn has_digits(text: &str, counts: RangeInclusive<usize>) -> bool {
     counts.contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
 /// Whether a comma within an amount could have ended the column.
-fn may_be_cut(row: &Row, column: usize) -> bool {
+pub(crate) fn may_be_cut(row: &Row, column: usize) -> bool {
     row.loose_delimiter == Some(b',') && !row.quoted.iter().any(|at| (column..=column + 1).contains(at))
 }
 
@@ -56,7 +56,7 @@ fn later_groups<'a>(fields: &'a [Cow<'a, str>]) -> Option<&'a [Cow<'a, str>]> {
 }
 
 /// Whether the text is a whole number, with or without the marks of groups that need no quotes.
-fn is_whole_number(text: &str) -> bool {
+pub(crate) fn is_whole_number(text: &str) -> bool {
     let mut groups = text.trim_start_matches(['-', '+']).split(['.', '\'', '\u{2019}', ' ', '\u{a0}', '\u{202f}']);
     groups.next().is_some_and(|first| has_digits(first, 1..=usize::MAX)) && groups.all(|group| has_digits(group, 3..=3))
 }
@@ -68,58 +68,6 @@ fn without_unit(text: &str) -> &str {
     let number = text.trim_end_matches(char::is_alphabetic);
     let number = if text[number.len()..].chars().count() <= 4 { number } else { text };
     number.trim_end_matches(['-', '+', ' ', '\u{a0}', '€', '$', '£'])
-}
-
-/// The ways in which other delimiters would split the row. Delimiters within quotes do not count.
-fn other_splits(line: &str, own: u8) -> impl Iterator<Item = Vec<&str>> {
-    let split_at = |other: &u8| {
-        let mut is_quoted = false;
-        let ends_field = |letter: char| {
-            is_quoted ^= letter == '"';
-            !is_quoted && letter == char::from(*other)
-        };
-        line.split(ends_field).map(|field| field.trim().trim_matches('"')).collect::<Vec<_>>()
-    };
-    DELIMITERS.iter().filter(move |other| **other != own).map(split_at).filter(|fields| fields.len() > 1)
-}
-
-fn meets_tests(fields: &[impl AsRef<str>], source: &RowSource) -> bool {
-    source
-        .tests()
-        .all(|(start, test)| fields.get(start).is_some_and(|text| test.is_equal(text.as_ref()) != test.is_negated))
-}
-
-/// Whether the sum's condition would choose the row if it were split at another delimiter.
-fn is_chosen_with_other_delimiter(row: &Row, texts: &[Cow<'_, str>], source: &RowSource) -> bool {
-    let Some(own) = row.loose_delimiter else { return false };
-    // A field that has an excluded text was split correctly, unless the row's own delimiters are only padding.
-    let is_padded = texts.len() > 1 && texts[1..].iter().all(|text| text.is_empty());
-    let mut negated = source.tests().filter(|(_, test)| test.is_negated);
-    let is_excluded = negated.any(|(start, test)| texts.get(start).is_some_and(|text| test.is_equal(text)));
-    if (is_excluded && !is_padded) || meets_tests(texts, source) {
-        return false;
-    }
-
-    let is_entry = |fields: &[&str]| match source.span() {
-        // A note such as `invoices 1, 2` may be padded too.
-        Some((column, _)) => fields.get(column).is_some_and(|text| is_figure(text) && (!is_excluded || text.len() > 2)),
-        None => texts.len() == 1 || (own == b',' && source.required_texts().next().is_some()),
-    };
-    let line = texts.join(&char::from(own).to_string());
-    let line = if is_excluded { line.trim_end_matches(char::from(own)) } else { &line };
-    other_splits(line, own).any(|fields| is_entry(&fields) && meets_tests(&fields, source))
-}
-
-/// Whether the entry's amount is only the decimals of one that another delimiter would show, as in `Bob;1250,50`.
-fn is_rest_of_amount(row: &Row, texts: &[Cow<'_, str>], column: usize) -> bool {
-    let Some(before) = column.checked_sub(1).filter(|before| may_be_cut(row, *before)) else { return false };
-    if !texts.get(before).is_some_and(|text| text.bytes().any(|byte| byte != b',' && DELIMITERS.contains(&byte))) {
-        return false;
-    }
-    let is_amount = |text: &&str| {
-        text.split_once(',').is_some_and(|(units, decimals)| is_whole_number(units) && has_digits(decimals, 1..=2))
-    };
-    other_splits(&texts.join(","), b',').any(|fields| fields.get(column).is_some_and(is_amount))
 }
 
 /// The second field, if the first two read like `2.000,75`.
@@ -148,10 +96,6 @@ impl WidthSearch {
         let texts = texts_of(row);
         self.columns_min = Some(self.columns_min.map_or(texts.len(), |least| least.min(texts.len())));
 
-        if is_rest_of_amount(row, &texts, column) {
-            self.evident.get_or_insert((row.position, ReadProblem::OtherDelimiter));
-        }
-
         let fields = texts.get(column..).filter(|_| may_be_cut(row, column)).unwrap_or_default();
         let groups = later_groups(fields);
         let decimals = later_decimals(fields).filter(|_| row.has_decimal_comma);
@@ -173,14 +117,8 @@ impl WidthSearch {
 
     /// A shift may also have moved the field that the sum's condition tests.
     pub(crate) fn add_unchosen(&mut self, row: &Row, source: &RowSource) {
-        if source.tests().next().is_none() {
-            return;
-        }
-        let texts = texts_of(row);
-        if is_chosen_with_other_delimiter(row, &texts, source) {
-            self.evident.get_or_insert((row.position, ReadProblem::OtherDelimiter));
-        }
         let Some((column, _)) = source.span().filter(|_| source.required_texts().next().is_some()) else { return };
+        let texts = texts_of(row);
         let is_chosen_after = |shift: usize| {
             source.required_texts().all(|(start, test)| {
                 // No delimiter can move the first column.

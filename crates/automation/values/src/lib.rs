@@ -9,13 +9,14 @@
 //! | `xml_gaps`, `payments` | the elements that a sum would leave out |
 //! | `rows` | the fields of rows, and the conditions that choose rows |
 //! | `csv`, `records` | the rows of these formats |
-//! | `csv_totals`, `csv_outliers`, `csv_currencies`, `csv_shifts`, `csv_widths`, `line_layout` | the rows that would make a sum wrong |
+//! | `csv_totals`, `csv_outliers`, `csv_currencies`, `csv_delimiters`, `csv_shifts`, `csv_widths`, `line_layout` | the rows that would make a sum wrong |
 //! | `remarks` | doubtful rows that do not fail the file |
 //! | `summed_rows` | the rows that went into each sum |
 //! | `error` | failures, and their positions |
 
 mod csv;
 mod csv_currencies;
+mod csv_delimiters;
 mod csv_outliers;
 mod csv_shifts;
 mod csv_totals;

@@ -14,6 +14,7 @@ pub(crate) enum RowRemark {
     PossiblyJoined,
     PossiblyShifted,
     PossiblySplit,
+    PossibleOtherDelimiter,
     PossibleTitle,
     OtherCurrency,
 }
@@ -59,6 +60,7 @@ impl RowRemarks {
                     "has more columns than the header or other entries, so its fields may be shifted"
                 }
                 RowRemark::PossiblySplit => "the amount and the next field were read as two numbers, but may be one",
+                RowRemark::PossibleOtherDelimiter => "may be an entry with another delimiter, which would be missing",
                 RowRemark::PossibleTitle => "counted from here, with any titles",
                 RowRemark::OtherCurrency => "mentions another currency, and the sum converts no amounts",
             };

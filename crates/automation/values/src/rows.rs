@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 
 use crate::csv_currencies::FirstCurrencies;
+use crate::csv_delimiters::DelimiterSearch;
 use crate::csv_outliers::OutlierSearch;
 use crate::csv_totals::{RowRole, TotalRows, is_summary};
 use crate::csv_widths::WidthSearch;
@@ -259,6 +260,7 @@ pub(crate) fn read(
     let mut searches: Vec<OutlierSearch> = wanted.iter().map(|_| OutlierSearch::default()).collect();
     let mut currencies = vec![FirstCurrencies::default(); wanted.len()];
     let mut widths = vec![WidthSearch::default(); wanted.len()];
+    let mut delimiters = vec![DelimiterSearch::default(); wanted.len()];
     // Only the next row shows whether a row is the last.
     let mut row = Row::empty();
     let mut next = Row::empty();
@@ -305,6 +307,12 @@ pub(crate) fn read(
             if !is_taken && is_checked && is_csv {
                 widths[index].add_unchosen(&row, source);
             }
+            if is_kept && is_csv && wanted.is_total() {
+                delimiters[index].add_entry(&row, source);
+            }
+            if !is_taken && is_csv && wanted.is_total() {
+                delimiters[index].add_unchosen(&row, source);
+            }
             if is_kept && is_checked && may_have_titles && tally.is_empty() && source.required_texts().next().is_none()
             {
                 remarks.add(RowRemark::PossibleTitle, row.position);
@@ -327,6 +335,7 @@ pub(crate) fn read(
         std::mem::swap(&mut row, &mut next);
         is_first = false;
     }
+    delimiters.iter().zip(wanted).try_for_each(|(search, wanted)| search.finish(wanted, remarks))?;
     widths.iter().try_for_each(|search| search.finish(remarks))?;
     refuse_outliers(wanted, &searches, remarks).map(|()| tallies)
 }

@@ -215,11 +215,31 @@ fn a_row_that_another_delimiter_would_bring_into_a_sum_fails() {
         ("", "a=sum(3[3!=])|or:0", "H,20270104\nD;Bob;1250000.50\n"),
         ("comma", "a=sum(2[3=EUR])", "Ann;10,50;EUR\nBob,\"1250000,50\",EUR\n"),
         ("comma", "a=sum(b[b!=])", "a;b;c\nAnn;10,50;\nBob,\"1250000,50\";;\n"),
+        ("comma", "a=sum(b[b!=])", "a;b;c\nAnn;10,50;\n\"Bob,\"\"1250000,50\"\",\";;\n"),
+        ("comma", "a=sum(b[b!=])", "a;b;c\nAnn;10,50;\n\"Bob;1250000,50;\";;\n"),
+        ("comma", "a=sum(b[b!=])", "a;b;c\nAnn;10,50;\nBob,12,;;\n"),
+        ("comma", "a=count([b!=])", "a;b;c\nAnn;10,50;\nBob,1250,;;\n"),
+        ("comma", "a=count([1=D])", "D;Ann;10,50\nD,Bob,1250;;\n"),
+        ("", "a=sum(2[3=EUR])", "Ann,10.50,EUR\n\"Bob,1250.50,EUR\",,\n"),
         ("comma", "a=count([1=D])", "D,Ann,\"10,50\"\nD;Bob;1250000,50\n"),
         ("comma", "a=sum(2[1!=T])", "Ann,\"10,50\"\nBob;1250000,50\n"),
     ] {
         let error = crate::reading(CSV, options, values).read(&mut file.as_bytes()).unwrap_err().to_string();
         assert!(error.contains("delimiter"), "{file}: {error}");
+    }
+}
+
+#[test]
+fn a_row_with_another_delimiter_that_does_not_fail_the_file_is_named() {
+    for (values, file, sum) in [
+        ("a=sum(b[b!=])", "a;b;c\nJanuary 4, 2027, page 1;;\nAnn;10,50;\n", "10.50"),
+        ("a=sum(3[1=D])|all-rows|or:0", "H;20270104\nD,Bob,1250000\n", "0"),
+    ] {
+        let mut remarks = flotilla_values::RowRemarks::default();
+        let found = crate::reading(CSV, "comma", values).read_with_remarks(&mut file.as_bytes(), &mut remarks).unwrap();
+
+        assert_eq!(found["a"], sum);
+        assert!(remarks.in_words().unwrap().starts_with("line 2: may be an entry with another delimiter"), "{file}");
     }
 }
 
