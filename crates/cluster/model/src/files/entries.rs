@@ -219,7 +219,7 @@ pub(super) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outco
     match entry.file().cloned().zip(routing) {
         Some((file, routing)) => {
             route_later(state, file.transfer, account, from, to);
-            note_new_name(state, account, from, to, &file, &routing);
+            note_new_name(state, WayIn::Rename, account, from, to, &file, &routing);
             arrive_renamed(state, Arrival::new(WayIn::Rename, account, to, file, *now_ms), &old.owner, routing)
         }
         None => put_folder(state, &relocation, &old, &new, entry),
@@ -266,7 +266,7 @@ pub(super) fn copy_entry(state: &mut State, command: &CopyEntry) -> Result<Outco
     // The contents must not lose their last reference between the two updates.
     match &entry {
         Entry::File(file) => {
-            note_new_name(state, account, from, to, file, &routing);
+            note_new_name(state, WayIn::Copy, account, from, to, file, &routing);
             state.contents.refer_to(file.blob);
             let arrival = Arrival::new(WayIn::Copy, account, to, FileRecord::clone(file), *now_ms);
             arrive_renamed(state, arrival, &old.owner, routing);
@@ -307,7 +307,7 @@ fn put_folder(state: &mut State, relocation: &Relocation<'_>, old: &OwnedPath<'_
         if way == WayIn::Rename && routing.route().is_none() {
             crate::gate::note_filing(state, account, &from, &to, file);
         }
-        note_new_name(state, account, &from, &to, file, &routing);
+        note_new_name(state, way, account, &from, &to, file, &routing);
         if old.owner != new.owner || !matches!(routing, Routing::None) {
             state.contents.refer_to(file.blob);
             arrive_renamed(state, Arrival::new(way, account, &to, file.clone(), now_ms), &old.owner, routing);

@@ -70,6 +70,7 @@ pub(crate) fn is_handed_in(
 /// Keeps a new name that starts no route from taking a file past a guard, or its continuation past the gate.
 pub(crate) fn note_new_name(
     state: &mut State,
+    way: WayIn,
     account: &AccountName,
     from: &FilePath,
     to: &FilePath,
@@ -78,7 +79,7 @@ pub(crate) fn note_new_name(
 ) {
     for one in gate::packed_records(state, file).iter().chain([file]) {
         if let Some(entry) = gate::SenderEntry::of(state, account, from, to, one) {
-            entry.record(state);
+            entry.record(state, way, to, routing.route().is_some());
         }
     }
     if routing.route().is_none()

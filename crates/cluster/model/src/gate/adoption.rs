@@ -111,13 +111,29 @@ fn contents_of(state: &State, row: &Transfer) -> Vec<crate::BlobId> {
     files.filter(|file| file.transfer == row.id).map(|file| file.blob).chain([row.blob]).collect()
 }
 
+/// Whether a finished run may have packed the file into an archive that carries another transfer, or is gone. Nothing records the
+/// delivery of that archive for this file.
+fn is_packed_away(state: &State, row: &Transfer) -> bool {
+    let is_foreign_archive = |name: &crate::KnownName| {
+        let crate::NameScope::Account(account) = &name.place else { return false };
+        match state.file(account, &name.path) {
+            Some(entry) if entry.transfer == row.id => false,
+            Some(entry) if state.transfer(entry.transfer).is_none_or(|other| other.blob != entry.blob) => true,
+            _ => [".zip", ".tar", ".gz", ".tgz"].iter().any(|ending| name.path.as_str().ends_with(ending)),
+        }
+    };
+    row.names().iter().any(is_foreign_archive)
+        && row.open_runs().next().is_none()
+        && contents_of(state, row).iter().all(|blob| *blob == row.blob)
+}
+
 fn adopt_guarded(state: &mut State, judged: JudgedFile) {
     let row = state.transfer(judged.transfer).cloned();
     let records = row.as_ref().map(|row| records_of(state, row)).unwrap_or_default();
     // The log does not tell which webhook or program has got the file.
     let is_unknown = row.as_ref().is_none_or(|row| {
         let has_called = row.steps.iter().any(|report| matches!(report.kind.as_str(), "webhook" | "command" | "share"));
-        has_called && records.is_empty() && row.ended_ms.is_some()
+        (has_called || is_packed_away(state, row)) && records.is_empty() && row.ended_ms.is_some()
     });
     let has_left = is_unknown || !records.is_empty();
     let is_processed = has_left && row.as_ref().is_none_or(|row| row.standing().state == TransferState::Processed);

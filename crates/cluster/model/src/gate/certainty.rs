@@ -21,6 +21,7 @@ pub(crate) fn may_have_arrived(state: &State, file: TransferId) -> bool {
     gate.has_records(file)
         || gate.flights_of_file(file).next().is_some()
         || gate.awaits_adoption(file)
+        || gate.standings.get(&file).is_some_and(|row| !row.shared_by_sender.is_empty() && row.bar.is_none())
         || gate.standings.get(&file).is_some_and(|row| row.has_unknown_deliveries || may_repeat_lost_file(row))
         || crate::recovery::lost_period(state).is_some_and(|period| period.may_hide_run_of(state, file))
 }

@@ -274,7 +274,7 @@ pub(crate) fn repeats_other_part(
     file: TransferId,
     destination: &Addressee,
 ) -> bool {
-    if !state.gate.is_guarded(file) || state.gate.is_in_one_piece(file) {
+    if !state.gate.is_guarded(file) || (state.gate.is_in_one_piece(file) && !state.gate.has_doubled_contents(file)) {
         return false;
     }
     let Some(passage) = Passage::of(state, event, step) else { return false };

@@ -232,6 +232,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
         awaited_names,
         portions,
         packed,
+        doubled,
         // The other site may have delivered the file in the same event.
         failed_sends: _,
     } = late;
@@ -253,6 +254,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
     }
     own.portions.extend(portions);
     own.packed.extend(packed);
+    own.doubled.extend(doubled);
     own.has_parts |= has_parts;
     own.is_split |= is_split;
     own.has_left |= has_left;

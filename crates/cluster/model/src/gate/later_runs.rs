@@ -11,7 +11,7 @@ use crate::files::Walk;
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::{EventRecord, FileSubject};
-use crate::routes::{Route, ShareOutlook, all_routes_of, passing_steps, rests, wait_for_run};
+use crate::routes::{FilePast, Route, ShareOutlook, Step, all_routes_of, passing_steps, rests, wait_for_run};
 use crate::runs::{self, WorkFile};
 use crate::state::State;
 use crate::transfers::{self, MarkChange, Undelivered};
@@ -43,7 +43,17 @@ pub(crate) fn awaits_owner(state: &State, account: &AccountName, path: &FilePath
         || awaits_staging(state, &at.owner, &path, file)
 }
 
-/// The routes that are going to make the file's first delivery, after another schedule of the account has prepared it.
+/// Whether a step has sent, published or moved the file to a destination. A copy or a call may be only a backup or an announcement.
+fn has_final_delivery(state: &State, account: &AccountName, file: TransferId) -> bool {
+    let is_copy = |step: &Step| step.kind() == "copy" && step.passes_file_on();
+    state.gate.records_of(file).any(|(key, _)| match key.recipient {
+        Recipient::Site(_) => true,
+        Recipient::Account(_) => !all_routes_of(state, account).any(|route| route.steps.iter().any(is_copy)),
+        Recipient::Links | Recipient::Webhook(_) | Recipient::Program(_) | Recipient::SharedFolder(_) => false,
+    })
+}
+
+/// The routes that are going to deliver the file, after another schedule of the account has prepared it.
 pub(crate) fn routes_after_staging<'a>(
     state: &'a State,
     account: &'a AccountName,
@@ -54,13 +64,21 @@ pub(crate) fn routes_after_staging<'a>(
     if is_shared(file) || !(is_guarded || all_routes_of(state, account).any(Route::has_guard)) {
         return Vec::new();
     }
-    let routes = all_routes_of(state, account).filter(|route| !rests(state, account, route));
-    let mut found: Vec<_> = routes.flat_map(|route| route.prepares_for(state, account, path, is_guarded)).collect();
     // A member's file has yet to leave the shared folder's owner.
     let is_own = || state.gate.standings.get(&file).is_some_and(|row| row.sender.as_ref() == Some(account));
-    let has_left = || has_gone_beyond_shares(state, file) || (super::has_entered_share(state, file) && is_own());
-    let is_open = || !has_left() || super::has_waiting_part(state, file);
-    if !found.is_empty() && (state.owner_of(account, path.as_str()) != *account || !is_open()) {
+    let is_in_own_share = super::has_entered_share(state, file) && is_own();
+    let has_left = (is_in_own_share || has_gone_beyond_shares(state, file)) && !super::has_waiting_part(state, file);
+    let is_finished = has_left
+        && (has_final_delivery(state, account, file)
+            || (is_in_own_share && state.share_around(account, path).is_some()));
+    if is_finished {
+        return Vec::new();
+    }
+
+    let past = FilePast { is_guarded, has_left };
+    let routes = all_routes_of(state, account).filter(|route| !rests(state, account, route));
+    let mut found: Vec<_> = routes.flat_map(|route| route.prepares_for(state, account, path, past)).collect();
+    if !found.is_empty() && state.owner_of(account, path.as_str()) != *account {
         found.clear();
     }
     found
@@ -78,7 +96,7 @@ pub(crate) fn awaits_other_owner(state: &State, account: &AccountName, path: &Fi
 }
 
 /// Whether any later run is set up to deliver a file with this name.
-pub(super) fn is_awaited_at(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
+pub(crate) fn is_awaited_at(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
     wait_for_run(state, account, path).is_some()
         || awaits_staging(state, account, path, file)
         || awaited_sharing(state, account, file, std::slice::from_ref(path), None).is_some()

@@ -9,13 +9,14 @@ use crate::TooManyFiles;
 use crate::ids::{BlobId, TransferId};
 use crate::outcome::Rejection;
 use crate::queue::{EventRecord, FileSubject};
+use crate::reconciliation;
 use crate::routes::{Route, all_routes_of};
 use crate::runs::{Inputs, WorkFile};
 use crate::state::State;
 use crate::transfers::carried_by;
 
 /// Files up to this size are taken for flags, such as `OK`, of which an archive may have several.
-const FLAG_BYTES_MAX: u64 = 32;
+pub(super) const FLAG_BYTES_MAX: u64 = 32;
 
 /// The facts about one step's results.
 #[derive(Default)]
@@ -23,6 +24,7 @@ struct Traces {
     portions: BTreeMap<TransferId, BTreeMap<BlobId, Vec<Portion>>>,
     /// The other received files in each result, by the result's own transfer.
     packed: BTreeMap<TransferId, BTreeMap<BlobId, BTreeSet<TransferId>>>,
+    doubled: BTreeMap<TransferId, BTreeSet<BlobId>>,
 }
 
 /// Results, and the files that they were made from.
@@ -47,6 +49,14 @@ impl Gate {
         self.standings.get(&file).into_iter().flat_map(|row| row.portions.keys()).copied()
     }
 
+    pub(super) fn is_doubled_in(&self, file: TransferId, contents: BlobId) -> bool {
+        self.standings.get(&file).is_some_and(|row| row.doubled.contains(&contents))
+    }
+
+    pub(super) fn has_doubled_contents(&self, file: TransferId) -> bool {
+        self.standings.get(&file).is_some_and(|row| !row.doubled.is_empty())
+    }
+
     pub(super) fn has_portions(&self, file: TransferId) -> bool {
         self.standings.get(&file).is_some_and(|row| !row.portions.is_empty())
     }
@@ -63,6 +73,7 @@ impl Traces {
             let signed = traced.get(&blob).map_or(state.gate.portions_of(file, blob), Vec::as_slice);
             let portion = Portion::signature_of(signed, step);
             traced.insert(blob, vec![portion]);
+            self.doubled.entry(file).and_modify(|doubled| _ = doubled.remove(&blob));
         }
     }
 }
@@ -71,18 +82,21 @@ impl Derivation<'_> {
     fn trace(&self, state: &State, event: &EventRecord, traces: &mut Traces) -> Result<(), Rejection> {
         let Some(carrier) = self.results.first().map(|one| one.file.transfer) else { return Ok(()) };
         let mut sources: BTreeMap<TransferId, Vec<Portion>> = BTreeMap::new();
+        let mut doubled = BTreeSet::new();
         for WorkFile { file: input, .. } in &self.inputs {
             for file in carried_by(state, event.id, input.transfer, input.blob) {
+                doubled.extend(state.gate.is_doubled_in(file, input.blob).then_some(file));
                 sources.entry(file).or_default().extend_from_slice(state.gate.portions_of(file, input.blob));
             }
         }
         // A later run may take the results of files without a guard to one.
-        let may_meet_guard = sources.len() > 1
-            && sources.len() * self.results.len() <= state.limits.run_files
-            && all_routes_of(state, &event.account).any(Route::has_guard);
-        sources.retain(|file, _| {
-            !is_shared(*file) && (*file == carrier || may_meet_guard || state.gate.is_guarded(*file))
-        });
+        let may_meet_guard = sources.len() > 1 && all_routes_of(state, &event.account).any(Route::has_guard);
+        // An archive of archives can grow for ever, but its open files cannot.
+        let has_room = sources.len() * self.results.len() <= state.limits.run_files;
+        let is_followed = |file: TransferId| {
+            state.gate.is_guarded(file) || (may_meet_guard && (has_room || reconciliation::is_open(state, file)))
+        };
+        sources.retain(|file, _| !is_shared(*file) && (*file == carrier || is_followed(*file)));
         // Each of the files may be in any result.
         if sources.len().min(self.results.len()) > 1 && sources.len() * self.results.len() > state.limits.run_files {
             return Err(TooManyFiles { limit: state.limits.run_files as u64 }.into());
@@ -95,6 +109,9 @@ impl Derivation<'_> {
         }
         let names: Vec<_> = self.results.iter().map(|one| one.file.path.file_name()).collect();
         for (file, portions) in sources {
+            if state.gate.is_guarded(file) && (doubled.contains(&file) || Portion::have_overlap(&portions)) {
+                traces.doubled.entry(file).or_default().extend(contents());
+            }
             let portions = Portion::joined(portions);
             let of_results = match names[..] {
                 [_] => vec![portions],
@@ -130,6 +147,14 @@ fn store(state: &mut State, traces: Traces) {
             row.has_parts |= portions.values().flatten().any(|portion| !portion.is_whole());
             row.add_contents(portions.keys().copied());
             row.portions.extend(portions);
+        });
+    }
+
+    for (file, doubled) in traces.doubled {
+        state.gate.change_standing(file, |row| {
+            row.doubled.retain(|blob| contents.has_contents(*blob));
+            row.add_contents(doubled.iter().copied());
+            row.doubled.extend(doubled);
         });
     }
 

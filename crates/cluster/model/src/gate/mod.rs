@@ -109,7 +109,7 @@ pub use flights::left_out;
 pub(crate) use flights::{doubt_flights, end_calls, forget_places, note_arrivals, note_send_state};
 pub(crate) use late::{LateFacts, LateStanding};
 pub(crate) use later_runs::{
-    awaits_other_owner, awaits_owner, awaits_staging, has_gone_beyond_shares, note_stranded_upload,
+    awaits_other_owner, awaits_owner, awaits_staging, has_gone_beyond_shares, is_awaited_at, note_stranded_upload,
     routes_after_staging,
 };
 pub(crate) use lineage::{note_sources, trace_results};
@@ -121,7 +121,7 @@ pub(crate) use old_fetches::{may_repeat_old_fetch, note_old_fetch, note_uncertai
 pub(crate) use packed::{packed_records, with_packed};
 pub(crate) use part_copies::digest_of_part;
 pub(crate) use part_runs::{follow_parts, note_passed_parts};
-pub(crate) use parts::{has_waiting_part, mark_for_parts, note_selected_parts};
+pub(crate) use parts::{has_part_in_other_run, has_waiting_part, is_in_other_run, mark_for_parts, note_selected_parts};
 pub(crate) use places::note_places;
 pub(crate) use refusals::has_failed_to_send;
 pub(crate) use sender_entries::{FolderEntries, SenderEntry};

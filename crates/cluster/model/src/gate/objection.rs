@@ -199,6 +199,10 @@ impl Objection {
                 Some(twin) => {
                     format!("{path} repeats or continues {}, and {recipient} would get both", twin.in_words())
                 }
+                None if passage.is_doubled_at(position, held, recipient) => format!(
+                    "{path} may contain transfer {held}, or a part of it, twice, and {recipient} would get both: \
+                     compare its entries"
+                ),
                 None if passage.state.gate.is_guarded(held)
                     && !passage.state.gate.is_in_one_piece(held)
                     && !passage.repeats_same_portion(position, held, recipient) =>

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::copies::{DeliveryKey, DeliveryRecord, RunEnd};
+use super::lineage::FLAG_BYTES_MAX;
 use super::passage::{Passage, Recipient};
 use super::portion::Portion;
 use super::{Gate, short_digest_of};
@@ -41,14 +42,43 @@ impl Gate {
 }
 
 impl Passage<'_> {
+    /// Whether all files of one received file make one departure, as the results that enter a shared folder do.
+    fn leaves_together(&self, recipient: &Recipient) -> bool {
+        matches!(recipient, Recipient::SharedFolder(_)) && !matches!(self.step.kind(), "move" | "copy" | "rename")
+    }
+
+    /// Whether the departure at `position` alone may bring the recipient a portion of the guarded `file` twice.
+    pub(super) fn is_doubled_at(&self, position: u32, file: TransferId, recipient: &Recipient) -> bool {
+        let gate = &self.state.gate;
+        let contents_at = |at: &u32| self.files[*at as usize].file.blob;
+        if !self.leaves_together(recipient) {
+            return gate.is_doubled_in(file, contents_at(&position));
+        }
+        let overlap = |positions: &[u32]| {
+            positions.iter().any(|at| gate.is_doubled_in(file, contents_at(at)))
+                || Portion::have_overlap(positions.iter().flat_map(|at| gate.portions_of(file, contents_at(at))))
+        };
+        // The originals follow the run's files. An original and its results are one delivery.
+        let present = self.state.runs.files().get(&self.event.id).map_or(1, Vec::len) as u32;
+        let positions = self.positions_of(file);
+        let (results, originals) = positions.split_at(positions.partition_point(|at| *at < present));
+        overlap(originals) || (position < present && (overlap(results) || self.has_equal_results(file)))
+    }
+
+    /// Whether the step is about to give their names to equal entries of the file. They get their portions only then.
+    fn has_equal_results(&self, file: TransferId) -> bool {
+        let mut seen = BTreeSet::new();
+        let mut results = self.state.runs.held_results(self.event.id).map(|one| &one.file);
+        results.any(|one| one.transfer == file && one.length > FLAG_BYTES_MAX && !seen.insert(one.sha256))
+    }
+
     /// The portions of `file` that leave with the run's file at `position`.
     fn portions_at(&self, position: u32, file: TransferId, recipient: &Recipient) -> Vec<Portion> {
         let gate = &self.state.gate;
         if !gate.has_portions(file) || !(gate.is_guarded(file) || self.event.route.has_guard()) {
             return vec![Portion::WHOLE];
         }
-        // Results enter a shared folder together, as one departure.
-        if matches!(recipient, Recipient::SharedFolder(_)) && !matches!(self.step.kind(), "move" | "copy" | "rename") {
+        if self.leaves_together(recipient) {
             let contents = self.positions_of(file).iter().map(|at| self.files[*at as usize].file.blob);
             return Portion::joined(contents.flat_map(|blob| gate.portions_of(file, blob)).cloned());
         }
@@ -72,7 +102,7 @@ impl Passage<'_> {
         };
         let ranges = own.iter().flat_map(|key| key.portion.overlaps());
         let mut records = ranges.flat_map(|range| self.state.gate.records_within(file, recipient, range));
-        records.any(|(key, record)| is_copy(key, record))
+        records.any(|(key, record)| is_copy(key, record)) || self.is_doubled_at(position, file, recipient)
     }
 
     fn times_before_run(&self, record: &DeliveryRecord) -> u32 {

@@ -72,6 +72,16 @@ impl Portion {
         joined
     }
 
+    /// Whether two of the portions may share a payment.
+    pub(super) fn have_overlap<'a>(portions: impl IntoIterator<Item = &'a Self>) -> bool {
+        let mut earlier = BTreeSet::new();
+        portions.into_iter().filter(|one| !one.is_signature()).any(|portion| {
+            let overlaps = portion.overlaps().into_iter().any(|range| earlier.range(range).next().is_some());
+            earlier.insert(portion.clone());
+            overlaps
+        })
+    }
+
     /// All portions that may share a payment with this one, as disjoint ranges. An archive has too many parts to compare each pair.
     pub(super) fn overlaps(&self) -> Vec<Range<Self>> {
         let after = |depth: usize, next: &[u64]| Self([&self.0[..depth], next].concat());

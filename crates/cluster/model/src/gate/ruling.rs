@@ -285,7 +285,7 @@ impl Judge<'_> {
                     }
                 }
             }
-            count += ahead.len() as u32;
+            count += ahead.len() as u32 + u32::from(self.passage.is_doubled_at(position, file, recipient));
         }
         if count > 0 {
             self.add_objection(position, file, Objection::Copies { recipient: recipient.clone(), count });

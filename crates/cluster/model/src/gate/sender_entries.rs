@@ -2,17 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::later_runs::{awaits_owner, is_awaited_at};
+use super::parts::is_in_run;
 use super::passage::Recipient;
 use super::portion::Portion;
-use super::shares::{are_nested, awaited_sharing, digest_of_share, has_entered_share};
-use crate::Feature;
+use super::shares::{EXAMINED_MAX, are_nested, awaited_sharing, digest_of_share, has_entered_share};
+use super::verdicts::is_withheld_from_others;
 use crate::files::{FileRecord, OwnedPath, WayIn};
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::EventRecord;
-use crate::runs;
 use crate::state::State;
 use crate::transfers::Undelivered;
+use crate::{Feature, reconciliation, runs};
 
 /// The entries that the standing of one file records. Each part of an archive needs one.
 const ENTRIES_MAX: usize = 1000;
@@ -92,14 +94,53 @@ impl<'a> SenderEntry<'a> {
         self.is_by_sender(state) && self.is_payment(state)
     }
 
-    pub(crate) fn record(&self, state: &mut State) {
-        if self.is_counted(state) {
-            state.gate.change_standing(self.file.transfer, |row| {
-                row.shared_by_sender.insert((self.digest(), self.file.blob));
-                row.add_contents([self.file.blob]);
-                row.parts.remove(&self.file.blob);
-                row.awaited_names.remove(&self.file.blob);
-            });
+    /// A twin that the folder's readers could take before this file.
+    fn shared_twin(&self, state: &State) -> Option<TransferId> {
+        let gate = &state.gate;
+        let file = self.file.transfer;
+        let digest = self.digest();
+        let has_entered = |twin: &TransferId| {
+            let mut entries = gate.standings.get(twin).into_iter().flat_map(|row| &row.shared_by_sender);
+            (gate.has_passed_guard(*twin) && entries.any(|(share, _)| *share == digest))
+                || gate.records_at(*twin, &Recipient::SharedFolder(digest)).next().is_some()
+        };
+        let family = gate.families_of(file).flat_map(|first| [first].into_iter().chain(gate.members(first)));
+        family.take(EXAMINED_MAX).filter(|twin| *twin != file && !gate.are_lookalikes(file, *twin)).find(has_entered)
+    }
+
+    /// `starts_route` says that the new name starts a run, which then answers for the file.
+    pub(crate) fn record(&self, state: &mut State, way: WayIn, to: &FilePath, starts_route: bool) {
+        if !self.is_counted(state) {
+            return;
+        }
+        let file = self.file.transfer;
+        let is_first = state.gate.standings.get(&file).is_none_or(|row| row.shared_by_sender.is_empty());
+        state.gate.change_standing(file, |row| {
+            row.shared_by_sender.insert((self.digest(), self.file.blob));
+            row.add_contents([self.file.blob]);
+            row.parts.remove(&self.file.blob);
+            row.awaited_names.remove(&self.file.blob);
+        });
+
+        let is_readable = !starts_route
+            && state.gate.has_passed_guard(file)
+            && !is_withheld_from_others(state, self.file, None)
+            && !is_awaited_at(state, self.account, to, file);
+        if !is_readable {
+            return;
+        }
+        let leaves_schedule = way == WayIn::Rename
+            && state.gate.is_in_one_piece(file)
+            && is_awaited_at(state, self.account, self.from, file)
+            && !is_in_run(state, self.account, self.file.blob);
+        if leaves_schedule {
+            reconciliation::note_diversion(state, self.account, to, file);
+        }
+        // The delivery by an owner's run is counted there.
+        let is_delivery =
+            (is_first || state.gate.is_in_one_piece(file)) && !awaits_owner(state, self.account, to, file);
+        if let Some(twin) = self.shared_twin(state).filter(|_| is_delivery) {
+            reconciliation::note_repetition_by_sender(state, file, twin);
         }
     }
 

@@ -172,6 +172,7 @@ pub(super) fn repeated_file(state: &State, event: &EventRecord, key: &DeliveryKe
     let mut consents = gate.standings.get(&key.file)?.consents.iter();
     let is_released =
         consents.any(|one| matches!(one, Objection::Copies { recipient, .. } if *recipient == key.recipient));
-    twin.or((is_released && had(key.file)).then_some(key.file))
-        .or_else(|| copy_by_other_way(state, event, key.file, &key.recipient))
+    // A release without an earlier copy or a twin was for equal parts of this one delivery.
+    let repeats_itself = is_released && (had(key.file) || gate.twins_of(key.file).is_empty());
+    twin.or(repeats_itself.then_some(key.file)).or_else(|| copy_by_other_way(state, event, key.file, &key.recipient))
 }

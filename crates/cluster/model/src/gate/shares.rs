@@ -20,7 +20,7 @@ use crate::state::State;
 use crate::{Rejection, SharedAgain, recovery};
 
 /// The families and members that one decision reads.
-const EXAMINED_MAX: usize = 10_000;
+pub(super) const EXAMINED_MAX: usize = 10_000;
 
 /// The present folder of a file proves nothing, because its sender or a step can move it into a share.
 pub(super) fn can_share(state: &State, account: &AccountName) -> bool {

@@ -117,6 +117,9 @@ pub(super) struct Standing {
     /// The other files in each archive that carries this file's transfer, if they have a guard or may meet one.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) packed: BTreeMap<BlobId, BTreeSet<TransferId>>,
+    /// The contents that may have a portion of this guarded file twice, because a step has joined inputs that overlap.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) doubled: BTreeSet<BlobId>,
 }
 
 /// The last fields count only if one is set, so that stored snapshots keep their digests.
@@ -163,6 +166,9 @@ impl Hash for Standing {
         }
         if !self.packed.is_empty() {
             ("packed", &self.packed).hash(hasher);
+        }
+        if !self.doubled.is_empty() {
+            ("doubled", &self.doubled).hash(hasher);
         }
     }
 }

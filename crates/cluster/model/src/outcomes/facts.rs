@@ -93,7 +93,7 @@ pub(crate) fn note_selection(state: &mut State, event: &EventRecord, step: u32, 
             let admits =
                 event.route.has_guard() && (row.account != event.account || !state.gate.is_guarded(one.file.transfer));
             let stages = || event.route.stages(state, &event.account, &one.file.path, is_guarded);
-            *row.work.runs.entry(event.id).or_default() |= delivers || shares || admits || stages();
+            *row.work.runs.entry(event.id).or_default() |= delivers || shares || (admits && !stages());
         });
     }
 }
@@ -189,7 +189,9 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
             };
             let route = is_completed.then_some(&*event.route);
             let waits = |one: &WorkFile| is_awaited_after(state, one, route) || is_left_to_schedule(state, event, one);
-            let is_final = (is_last_run || !row.work.places.iter().any(waits)) && !gate::has_waiting_part(state, *file);
+            let has_open_part =
+                gate::has_waiting_part(state, *file) || gate::has_part_in_other_run(state, event, *file);
+            let is_final = (is_last_run || !row.work.places.iter().any(waits)) && !has_open_part;
             let is_skipped = state.transfer(*file).is_some_and(|transfer| transfer.marked_as().is_some());
             row.work.is_delivered |= is_done && is_final && !is_skipped;
         });
@@ -244,6 +246,16 @@ pub(crate) fn note_restart(state: &mut State, event: &EventRecord) {
     }
 }
 
+/// One name of each file that a completed schedule has left in a folder, without any delivery.
+fn places_left_by(state: &State, event: &EventRecord) -> BTreeMap<TransferId, WorkFile> {
+    if event.file().is_some() || passing_steps(&event.route.steps).next().is_some() {
+        return BTreeMap::new();
+    }
+    let mut files = state.runs.work_files(event);
+    files.retain(|one| runs::is_in_folder(state, &one.account, &one.file.path, one.file.blob));
+    gate::with_packed(state, &files).iter().map(|one| (one.file.transfer, one.clone())).collect()
+}
+
 /// Call this while the run still has its files and values.
 pub(crate) fn note_end(state: &mut State, event: &EventRecord, end: EventEnd, failure: Option<&str>) {
     if let Some(key) = watch_of_answer(state, event.id).map(OutcomeWatch::key) {
@@ -266,14 +278,22 @@ pub(crate) fn note_end(state: &mut State, event: &EventRecord, end: EventEnd, fa
         && state.runs.run_notes(event.id).is_some_and(|notes| notes.repeats_processed);
     // A route that only checks has processed a file that may still await its schedule.
     let delivers = passing_steps(&event.route.steps).next().is_some();
+    let left = if is_completed { places_left_by(state, event) } else { BTreeMap::new() };
     for file in watched {
         change(state, &event.account, file, |state, row| {
             row.work.runs.remove(&event.id);
             row.work.may_have_left |= may_have_left;
             if event.delivery().is_none() {
+                let was_waiting = !row.work.places.is_empty() && !row.work.is_delivered && !state.gate.has_bar(file);
                 row.work
                     .places
                     .retain(|one| is_awaited(state, one) || (is_completed && is_left_to_schedule(state, event, one)));
+                // A change of the schedules can still deliver the file, so its sender must not be asked for another.
+                let is_stranded = was_waiting && row.work.places.is_empty() && row.work.runs.is_empty();
+                if let Some(place) = left.get(&file).filter(|_| is_stranded && !gate::has_waiting_part(state, file)) {
+                    row.work.places.push(place.clone());
+                    row.answers.add(FileOutcome::Failed);
+                }
                 // The sender has had its answer, so only a mail needs this outcome.
                 let has_left = delivers || gate::has_entered_share(state, file);
                 row.work.is_delivered |= is_stopped_repetition && has_left && row.answers.routes.is_empty();

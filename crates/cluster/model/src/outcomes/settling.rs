@@ -9,7 +9,7 @@ use super::watch::{FileOutcome, OutcomeKey, OutcomeWatch, WatchTerm, watches_of}
 use crate::ids::TransferId;
 use crate::runs::WorkFile;
 use crate::state::State;
-use crate::{gate, holds, partners, routes};
+use crate::{gate, holds, partners, reconciliation, routes};
 
 /// The rows that one command examines. The others stay due.
 const EXAMINED_MAX: usize = 500;
@@ -86,6 +86,14 @@ fn final_outcome(state: &State, row: &OutcomeWatch) -> Option<FileOutcome> {
     }
 }
 
+/// Whether the file still exists, but no run is going to find it unless somebody puts it back.
+fn is_out_of_reach(state: &State, row: &OutcomeWatch) -> bool {
+    row.work.runs.is_empty()
+        && !row.answers.has_rejection()
+        && reconciliation::has_missed_run(state, &row.account, row.file.transfer)
+        && !row.work.places.iter().any(|one| is_awaited(state, one))
+}
+
 /// Whether the owner of a shared folder may still be downloading a file that has been deleted.
 fn may_be_downloading(state: &State, file: TransferId) -> bool {
     let last_ms = state.transfer(file).map(|row| row.touched_ms().max(row.last_fact_ms().unwrap_or(0)));
@@ -117,6 +125,8 @@ fn examine(state: &mut State, key: &OutcomeKey) -> Option<FileOutcome> {
         }
     } else if let Some(outcome) = end.filter(|_| !row.work.is_superseded && !row.answers.is_closed) {
         row.answers.add(outcome);
+    } else if end.is_none() && is_out_of_reach(state, &row) {
+        row.answers.add(FileOutcome::Failed);
     }
     row.answers.is_closed = end.is_some();
     start_next_answer(state, &mut row);

@@ -104,14 +104,15 @@ pub(super) fn note_collection(state: &mut State, event: &EventRecord, mut files:
         let paths = names.remove(&file).unwrap_or_default();
         let is_barred = state.gate.has_bar(file);
         let is_awaited = paths.iter().any(|path| gate::awaits_owner(state, &event.account, path, file));
-        if !is_barred && (is_awaited || gate::has_waiting_part(state, file)) {
+        let has_open_part = gate::has_waiting_part(state, file) || gate::has_part_in_other_run(state, event, file);
+        if !is_barred && (is_awaited || has_open_part) {
             continue;
         }
         let is_excluded = state.has_excluded_every_delivery(event);
         let is_checked = is_completed && event.route.has_guard() && !is_barred && !is_excluded;
         let is_unsettled = state.transfer(file).is_some() && !state.gate.follows_parts(file);
         if is_checked || gate::has_gone_beyond_shares(state, file) {
-            let first = shared_copy(event, event.route.steps.len() as u32, file, None);
+            let first = shared_copy(event.id, event.route.steps.len() as u32, file, None);
             let handover = Handover { twin: repeated_twin(state, file), ..first };
             facts.push((vec![file], FactKind::Arrived(Box::new(handover))));
         } else if is_completed && !is_excluded && paths.is_empty() && is_unsettled {
@@ -119,7 +120,7 @@ pub(super) fn note_collection(state: &mut State, event: &EventRecord, mut files:
         } else {
             let kind = if is_completed { ClosureKind::Skipped } else { kind_of_abandonment(state, file, end) };
             let closure = if has_unknown_outcome(state, file) {
-                let doubt = shared_copy(event, event.route.steps.len() as u32, file, None);
+                let doubt = shared_copy(event.id, event.route.steps.len() as u32, file, None);
                 record(state, vec![(vec![file], FactKind::Doubted(Box::new(doubt)))]);
                 let reason = "a run of the shared folder's owner was given up";
                 FactKind::ended(Affected::RunAndWaiting(event.id), kind, reason, Vec::new())

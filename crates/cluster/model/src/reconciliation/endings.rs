@@ -9,6 +9,7 @@ use super::handovers::note_doubts;
 use super::plans::{LaterRuns, lack_of_route, present_transfers, with_staging};
 use super::recording::{is_recording, record};
 use super::shares::with_share;
+use super::stranded::{is_open, mark_stranded_selections};
 use crate::files::FileRecord;
 use crate::gate::Bar;
 use crate::ids::{BlobId, EventId, TransferId};
@@ -20,7 +21,7 @@ use crate::tracking::TransferChange;
 use crate::transfers::{self, MarkChange, Transfer, TransferState, Undelivered};
 use crate::{holds, routes};
 
-pub(super) const DELETED: &str = "the file was deleted or overwritten before a route took it";
+pub(super) const DELETED: &str = "the file was moved, deleted or overwritten before a route took it";
 
 fn end(state: &mut State, files: Vec<TransferId>, affected: Affected, kind: ClosureKind, reason: &str) {
     if is_recording(state) {
@@ -97,6 +98,7 @@ pub(crate) fn note_end(state: &mut State, event: &EventRecord, end: EventEnd, fa
     }
     if !files.is_empty() && is_recording(state) {
         let facts = end_facts(state, event, &files, end, failure);
+        mark_stranded_selections(state, event, &facts);
         record(state, facts);
         let has_left_part =
             |file: &TransferId| crate::gate::has_waiting_part(state, *file) && !state.gate.has_bar(*file);
@@ -150,10 +152,9 @@ pub(super) fn end_facts(
         } else {
             let paths = names.remove(&file).unwrap_or_default();
             let finished = kind.is_completion().then_some(&*event.route);
-            let is_open = || row.map_or_else(|| state.history.open_transfers().contains(&file), Transfer::is_owed);
             let sharing = crate::gate::awaited_sharing(state, &event.account, file, &paths, finished);
             let awaited = with_staging(state, &event.account, file, &paths, later.awaiting(&paths));
-            with_share(awaited, sharing.filter(|one| *one == ShareOutlook::Certain || is_open()))
+            with_share(awaited, sharing.filter(|one| *one == ShareOutlook::Certain || is_open(state, file)))
         };
         let is_given_up = decides && event.file().is_none() && !kind.is_completion() && awaited.is_empty();
         if is_given_up && state.gate.bar_of(file).is_none() && crate::gate::has_entered_share(state, file) {

@@ -14,6 +14,7 @@
 //! | `contests` | deliveries on which both clusters have worked after a recovery |
 //! | `shares` | deliveries to shared folders |
 //! | `collections` | members' files that the owner of a shared folder takes on |
+//! | `stranded` | files that leave the reach of their schedule |
 //! | `side_files` | trigger files and answers |
 //! | `hold_mails` | the mails about holds |
 //! | `gaps` | the records that a period lacks |
@@ -40,6 +41,7 @@ mod recording;
 mod rows;
 mod shares;
 mod side_files;
+mod stranded;
 mod values;
 
 pub use addressee::Addressee;
@@ -66,8 +68,9 @@ pub use questions::may_ask_again;
 pub use reconciler::{EXCEPTIONS_MAX, Reconciler, Reconciliation, ReconciliationScope};
 pub(crate) use recording::{Authorship, note_late_row, with_author};
 pub use rows::{RecordedDelivery, delivery_counts, has_arrived_unchanged, recorded_deliveries};
-pub(crate) use shares::{note_readable, note_shared_copy, note_unread};
+pub(crate) use shares::{note_readable, note_repetition_by_sender, note_shared_copy, note_unread};
 pub(crate) use side_files::note_side_files;
 pub use side_files::{SideFile, recorded_side_files};
+pub(crate) use stranded::{has_missed_run, is_open, note_diversion, note_lost_place};
 pub use values::kept_values;
 pub(crate) use values::note_values;

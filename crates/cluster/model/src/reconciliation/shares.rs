@@ -1,10 +1,10 @@
 //! Deliveries to shared folders. The first copy needs a fact only if the file has waited for it.
 
 use super::addressee::Addressee;
-use super::fact::{Affected, ClosureKind, FactKind, Handover, Occasion};
+use super::fact::{Affected, ClosureKind, DeliveryPlan, FactKind, Handover, Occasion};
 use super::plans::owed;
 use super::recording::{is_recording, record};
-use crate::ids::{Sha256, TransferId};
+use crate::ids::{EventId, Sha256, TransferId};
 use crate::queue::EventRecord;
 use crate::routes::{ShareOutlook, Step, passing_steps};
 use crate::state::State;
@@ -20,10 +20,10 @@ pub(super) fn with_share(mut awaited: Vec<Addressee>, sharing: Option<ShareOutlo
     awaited
 }
 
-pub(super) fn shared_copy(event: &EventRecord, step: u32, file: TransferId, earlier: Option<TransferId>) -> Handover {
+pub(super) fn shared_copy(run: EventId, step: u32, file: TransferId, earlier: Option<TransferId>) -> Handover {
     Handover {
-        run: event.id,
-        id: DeliveryId { event: event.id, step, position: 0 },
+        run,
+        id: DeliveryId { event: run, step, position: 0 },
         destination: Addressee::Mailbox,
         name: None,
         // The row supplies the checksum.
@@ -52,7 +52,7 @@ pub(crate) fn note_shared_copy(
     if was_gone {
         change_mark(state, file, MarkChange::Replace { from: Some(Undelivered::Gone), to: None });
     }
-    let handover = shared_copy(event, step, file, earlier);
+    let handover = shared_copy(event.id, step, file, earlier);
     if earlier.is_none() {
         if state.transfer(file).is_some() || state.history.open_transfers().contains(&file) {
             record(state, vec![(vec![file], FactKind::Arrived(Box::new(handover)))]);
@@ -66,6 +66,19 @@ pub(crate) fn note_shared_copy(
         return;
     }
     let plan = owed(event, Occasion::Selection, vec![(step, Addressee::Mailbox)]);
+    record(state, vec![(vec![file], plan), (vec![file], FactKind::Arrived(Box::new(handover)))]);
+}
+
+/// Records that its sender has put the file into a shared folder that has had this twin. The entry counts as a last step of the
+/// file's own run, in which a person has released it.
+pub(crate) fn note_repetition_by_sender(state: &mut State, file: TransferId, twin: TransferId) {
+    if !is_recording(state) {
+        return;
+    }
+    let run = state.transfer(file).and_then(|row| row.event).unwrap_or(EventId(0));
+    let steps = vec![(u32::MAX, Addressee::Mailbox)];
+    let plan = FactKind::Owed(Box::new(DeliveryPlan { run, account: None, occasion: Occasion::Selection, steps }));
+    let handover = shared_copy(run, u32::MAX, file, Some(twin));
     record(state, vec![(vec![file], plan), (vec![file], FactKind::Arrived(Box::new(handover)))]);
 }
 

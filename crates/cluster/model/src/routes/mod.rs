@@ -59,6 +59,7 @@ pub use shared_route::{
     SHARED_ROUTE_NAMES_MAX, SHARED_ROUTES_MAX, SharedRoute, SharedRouteChange, accounts_of_route, shared_routes_of,
 };
 pub(crate) use shared_route::{enter_shared_schedule, settle_shared_schedule};
+pub(crate) use staging::FilePast;
 pub use unrouted::check_routable;
 pub(crate) use unrouted::{ShareOutlook, passing_steps, wait_for_run, why_never_routed, why_unrouted};
 pub use unrouted::{all_routes_of, with_wildcards};

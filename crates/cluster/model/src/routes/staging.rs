@@ -56,9 +56,16 @@ impl ExpectedPlace {
     }
 }
 
-/// Whether the `select` waits for an age. Its files have usually been delivered in another way.
-fn tidies_up(step: &Step) -> bool {
-    matches!(step, Step::Action { settings, .. } if Reach::of(settings).older_than.is_some())
+/// What has happened to a file before a schedule takes it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct FilePast {
+    pub(crate) is_guarded: bool,
+    /// A copy or a call may have been the file's real delivery. A schedule that waits for an age then only cleans up.
+    pub(crate) has_left: bool,
+}
+
+fn waits_for_age(select: &Step) -> bool {
+    matches!(select, Step::Action { settings, .. } if Reach::of(settings).older_than.is_some())
 }
 
 /// One way in which the conditions of a run may lead a selected file.
@@ -132,13 +139,13 @@ impl Route {
         (0..self.steps.len()).filter(|index| place.is_selected_by(&self.steps[*index]))
     }
 
-    /// The places where this route prepares a file, each with the answer to whether a guard has judged it by then.
-    fn prepared_places(&self, state: &State, place: &ExpectedPlace, is_guarded: bool) -> Vec<(ExpectedPlace, bool)> {
-        let preparing = self
-            .selections_of(place)
-            .filter(|index| !self.delivers_after(state, *index) && !tidies_up(&self.steps[*index]));
+    /// The places where this route prepares a file, each with the file's past by then.
+    fn prepared_places(&self, state: &State, place: &ExpectedPlace, past: FilePast) -> Vec<(ExpectedPlace, FilePast)> {
+        let cleans_up = |index: usize| past.has_left && waits_for_age(&self.steps[index]);
+        let preparing =
+            self.selections_of(place).filter(|index| !self.delivers_after(state, *index) && !cleans_up(*index));
         let places = preparing.flat_map(|index| self.places_after(index, place));
-        places.map(|place| (place, is_guarded || self.has_guard())).collect()
+        places.map(|place| (place, FilePast { is_guarded: past.is_guarded || self.has_guard(), ..past })).collect()
     }
 
     /// The routes for which this schedule takes the file away, and which deliver it after some guard has judged it.
@@ -147,22 +154,22 @@ impl Route {
         state: &'a State,
         account: &'a AccountName,
         path: &FilePath,
-        is_guarded: bool,
+        past: FilePast,
     ) -> Vec<&'a Route> {
         if !state.formats().has(crate::Feature::BalancedDays) {
             return Vec::new();
         }
-        let mut places = self.prepared_places(state, &ExpectedPlace { path: path.clone(), has_name: true }, is_guarded);
+        let mut places = self.prepared_places(state, &ExpectedPlace { path: path.clone(), has_name: true }, past);
         let mut seen = BTreeSet::new();
         let mut delivering = Vec::new();
         for _ in 0..STAGES_MAX {
-            for (place, is_guarded) in std::mem::take(&mut places).into_iter().filter(|one| seen.insert(one.clone())) {
+            for (place, past) in std::mem::take(&mut places).into_iter().filter(|one| seen.insert(one.clone())) {
                 for route in all_routes_of(state, account).filter(|route| !rests(state, account, route)) {
                     let delivers = route.selections_of(&place).any(|index| route.delivers_after(state, index))
                         || (route.selections_of(&place).next().is_some()
                             && route.sharing_of(state, account, &place.path) == Some(ShareOutlook::Certain));
-                    delivering.extend((delivers && (is_guarded || route.has_guard())).then_some(route));
-                    places.extend(route.prepared_places(state, &place, is_guarded));
+                    delivering.extend((delivers && (past.is_guarded || route.has_guard())).then_some(route));
+                    places.extend(route.prepared_places(state, &place, past));
                 }
             }
         }
@@ -170,6 +177,6 @@ impl Route {
     }
 
     pub(crate) fn stages(&self, state: &State, account: &AccountName, path: &FilePath, is_guarded: bool) -> bool {
-        !self.prepares_for(state, account, path, is_guarded).is_empty()
+        !self.prepares_for(state, account, path, FilePast { is_guarded, has_left: false }).is_empty()
     }
 }

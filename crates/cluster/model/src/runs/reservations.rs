@@ -8,6 +8,7 @@ use super::WorkFile;
 use crate::ids::{BlobId, EventId};
 use crate::indexed_table::IndexedRow;
 use crate::names::{AccountName, FilePath};
+use crate::queue::EventRecord;
 use crate::state::State;
 
 /// The files of a run, by account.
@@ -95,4 +96,10 @@ pub(crate) fn contents_selected_by_others<'a>(
         let selected = state.runs.rows.get(id).into_iter().flat_map(|run| run.selected.iter());
         selected.map(|(_, blob)| *blob).filter(move |blob| Some(*blob) != own)
     })
+}
+
+/// The contents that the other runs of the event's account have selected.
+pub(crate) fn contents_selected_beside<'a>(state: &'a State, event: &'a EventRecord) -> impl Iterator<Item = BlobId> {
+    let others = state.runs.selecting.with(event.account.clone()).filter(|(id, _)| **id != event.id);
+    others.filter_map(|(id, _)| state.runs.rows.get(id)).flat_map(|run| run.selected.iter().map(|(_, blob)| *blob))
 }

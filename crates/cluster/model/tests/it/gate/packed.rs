@@ -132,3 +132,26 @@ fn a_guard_in_the_sending_schedule_judges_each_payment_of_the_archive() {
     assert!(deliver(&mut state, id));
     assert_eq!(counts(&report(&state)), [0, 2, 2, 0, 0, 0]);
 }
+
+#[test]
+fn an_archive_with_more_files_than_a_run_may_have_stands_for_the_open_ones() {
+    let mut state = cluster(vec![action(ActionKind::Read)]);
+    let paying = vec![action(ActionKind::Schedule), action(ActionKind::Select), action(ActionKind::Guard), send()];
+    apply(&mut state, [route("a", "file.scheduled.pay", paying)]);
+    state.set_limits(Limits { run_files: 2, ..Limits::default() });
+    for (blob, archive) in [(1, None), (2, Some(("pay1", 11))), (3, Some(("out/all.zip", 12)))] {
+        let id = arrives(&mut state, if blob == 1 { "pay1" } else { "pay2" }, blob);
+        ended(&mut state, id, WorkEnd::Done);
+        let Some((to, contents)) = archive else { continue };
+        let id = batch(&mut state, action(ActionKind::Compress));
+        change(&mut state, id, result(to, contents));
+        apply(&mut state, [schedule("out", guarded_with(send()))]);
+        change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+        ended(&mut state, id, WorkEnd::Done);
+    }
+
+    let id = run_with(&mut state, "out/all.zip");
+    super::later_runs::guard(&mut state, id);
+    assert!(deliver(&mut state, id));
+    assert_eq!(counts(&super::reconciliation::so_far(&state)), [0, 3, 3, 0, 0, 0]);
+}

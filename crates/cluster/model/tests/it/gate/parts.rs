@@ -338,3 +338,26 @@ fn a_members_archive_that_stays_in_the_share_is_open_until_its_parts_are_paid() 
     }
     assert_eq!(reported(&state), DELIVERED);
 }
+
+#[test]
+fn an_archive_is_neither_closed_nor_answered_while_another_run_has_a_part() {
+    for sender in ["a", "b"] {
+        let (mut state, id) = unpacked(sender);
+        ended(&mut state, id, WorkEnd::Done);
+        let select = step(ActionKind::Select, r#""folder":"out""#);
+        apply(&mut state, [route("a", "file.scheduled.t", vec![action(ActionKind::Schedule), select, send()])]);
+        let kind = KindPattern::parse("file.scheduled.t").unwrap();
+        let firing =
+            FireSchedule { account: name("a"), kind, firing: Firing::Now, node: NodeId(1), now_ms: CREATED_MS };
+        apply(&mut state, [Command::Routes(firing)]);
+        let slow = claimed(&mut state, 1, 1)[0];
+        let select = RunChange::Select { files: vec![(path("out/y"), BlobId(12))], adds: false };
+        let Command::Runs(ChangeRun(command)) = change_of(&state, slow, select) else { unreachable!() };
+        apply(&mut state, [Command::Runs(ChangeRun(ChangeRun { step: 1, ..command }))]);
+
+        finish(&mut state, "x", End::Paid);
+        assert!(answered(&mut state).is_empty() && report(&state).has_open(), "{sender}");
+        assert!(deliver(&mut state, slow));
+        assert!(answered(&mut state) == [Accepted] && !report(&state).has_open(), "{sender}");
+    }
+}

@@ -113,7 +113,7 @@ impl Bank {
         let (id, forms) = self.select(step(ActionKind::Send, &format!(r#""site":"{}""#, SITES[site])), indexes);
         let mut repeats = false;
         for form in &forms {
-            for payment in BTreeSet::from_iter(form.payments()) {
+            for payment in form.payments() {
                 repeats |= !self.paid.insert((site, payment));
             }
         }
@@ -228,5 +228,48 @@ fn equal_entries_of_an_archive_that_was_guarded_unopened_are_held_unless_they_ar
         change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
 
         assert_eq!([0, 1].map(|position| send_file(&mut state, id, position)), [Outcome::Done, outcome]);
+    }
+}
+
+#[test]
+fn equal_entries_need_a_consent_to_enter_a_share_or_to_leave_in_a_new_archive() {
+    for (folder, packs, is_equal) in
+        [("out/", false, true), ("out/", false, false), ("", true, true), ("", true, false)]
+    {
+        let mut steps = vec![action(ActionKind::Guard), action(ActionKind::Decompress)];
+        steps.extend(packs.then(|| [action(ActionKind::Compress), send()]).into_iter().flatten());
+        let mut state = super::shares::sharing(steps);
+        let id = arrives(&mut state, "all.zip", 1);
+        guard(&mut state, id);
+        let unpack = |state: &mut State, first: u128| {
+            for (file, blob) in [("one", first), ("two", first + 1)] {
+                let RunChange::HoldResult { mut result, holders } = result(&format!("{folder}{file}"), blob) else {
+                    unreachable!()
+                };
+                result.file.length = 33;
+                result.file.sha256 = Sha256([if is_equal { 7 } else { blob as u8 }; 32]);
+                change(state, id, RunChange::HoldResult { result, holders });
+            }
+            propose(state, id, RunChange::ReleaseResults { inputs: Inputs::Removed })
+        };
+        let mut outcome = unpack(&mut state, 2);
+        if packs {
+            change(&mut state, id, result("again.zip", 9));
+            change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+            if is_equal {
+                state = crate::snapshots::golden_state("snapshot-v42-doubled.bin", &state);
+            }
+            outcome = send_file(&mut state, id, 0);
+        }
+
+        assert_eq!(outcome == STOPPED, is_equal, "{folder} {packs}");
+        if is_equal {
+            ended(&mut state, id, WorkEnd::Returned);
+            assert!(reason(&state, id).contains("or a part of it, twice"), "{}", reason(&state, id));
+            assert!(release(&mut state, id, 1));
+            assert_ne!(if packs { send_file(&mut state, id, 0) } else { unpack(&mut state, 4) }, STOPPED);
+        }
+        ended(&mut state, id, WorkEnd::Done);
+        assert_eq!(report(&state).has_repetitions(), is_equal, "{folder} {packs}");
     }
 }

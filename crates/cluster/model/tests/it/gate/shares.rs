@@ -322,3 +322,18 @@ fn the_fact_of_a_readable_upload_keeps_its_encoding() {
     let row = format!("{:?}", sample.transfer(TransferId(1)).unwrap());
     assert!(row.contains("kind: Readable"), "{row}");
 }
+
+#[test]
+fn a_released_twin_that_its_sender_copies_into_a_share_counts_as_delivered_again() {
+    for order in [["pay1", "pay2"], ["pay2", "pay1"]] {
+        let mut state = with_checked_payment();
+        let twin = payment(&mut state, 2);
+        assert!(release(&mut state, twin, 1));
+        ended(&mut state, twin, WorkEnd::Done);
+
+        for (file, is_repeated) in order.into_iter().zip([false, true]) {
+            apply(&mut state, [crate::folders::copy_in("a", file, &format!("out/{file}"))]);
+            assert_eq!(so_far(&state).has_repetitions(), is_repeated, "{order:?}");
+        }
+    }
+}

@@ -1,11 +1,12 @@
 //! Payments that one schedule prepares for another.
 
-use flotilla_model::outcomes::FileOutcome::{Accepted, Rejected};
+use flotilla_model::outcomes::FileOutcome::{Accepted, Failed, Rejected};
 use flotilla_model::reconciliation::{Reconciler, ReconciliationScope};
 
-use super::later_runs::{DELIVERED, ENDED, guard, remove, report, reported, run_with, schedule};
-use super::shares::place;
+use super::later_runs::{DELIVERED, ENDED, guard, is_skipped, remove, report, reported, run_with, schedule};
+use super::shares::{place, sharing};
 use super::*;
+use crate::folders::relocate;
 use crate::outcomes::{answer_route, answered};
 
 fn moving() -> Step {
@@ -15,13 +16,31 @@ fn moving() -> Step {
 /// A payment in `in` has passed its guard. One schedule has these steps for that folder, and another sends the XML files in `out`.
 fn checked(preparation: Vec<Step>) -> State {
     let mut state = cluster(vec![action(ActionKind::Guard)]);
-    let select = step(ActionKind::Select, r#""folder":"out","names":["*.xml"]"#);
-    let paying = route("a", "file.scheduled.pay", vec![action(ActionKind::Schedule), select, send()]);
-    apply(&mut state, [answer_route("a"), schedule("in", preparation), paying]);
-    let id = arrives(&mut state, "in/pay.xml", 1);
-    guard(&mut state, id);
-    ended(&mut state, id, WorkEnd::Done);
+    apply(&mut state, [answer_route("a"), schedule("in", preparation), paying("out")]);
+    check(&mut state);
     state
+}
+
+fn paying(folder: &str) -> Command {
+    let select = step(ActionKind::Select, &format!(r#""folder":"{folder}","names":["*.xml"]"#));
+    route("a", "file.scheduled.pay", vec![action(ActionKind::Schedule), select, send()])
+}
+
+fn moving_old_files() -> Command {
+    let select = step(ActionKind::Select, r#""folder":"in","older_than":"10m""#);
+    route("a", "file.scheduled.s", vec![action(ActionKind::Schedule), select, moving()])
+}
+
+fn check(state: &mut State) {
+    let id = arrives(state, "in/pay.xml", 1);
+    guard(state, id);
+    ended(state, id, WorkEnd::Done);
+}
+
+fn pay(state: &mut State, file: &str) {
+    apply(state, [schedule("out", vec![send()])]);
+    let id = run_with(state, file);
+    assert!(deliver(state, id));
 }
 
 fn prepare(state: &mut State, to: &str) {
@@ -56,11 +75,82 @@ fn a_payment_that_is_deleted_at_either_stage_is_not_accepted() {
 }
 
 #[test]
-fn a_payment_whose_new_name_no_schedule_takes_is_listed_as_skipped() {
+fn a_payment_whose_new_name_no_schedule_takes_has_failed_until_one_does() {
     let mut state = checked(vec![step(ActionKind::Move, r#""folder":"out","name":"{counter}.txt""#)]);
     assert!(report(&state).has_open());
     prepare(&mut state, "out/1.txt");
-    assert_eq!((answered(&mut state), reported(&state)), (vec![Accepted], ENDED));
+    assert_eq!((answered(&mut state), reported(&state)), (vec![Failed], ENDED));
+    assert!(is_skipped(&state));
+
+    pay(&mut state, "out/1.txt");
+    assert_eq!((answered(&mut state), reported(&state)), (vec![Accepted], DELIVERED));
+    assert!(!is_skipped(&state));
+}
+
+#[test]
+fn a_payment_is_not_rejected_because_its_schedule_is_missing_for_a_while() {
+    let mut state = checked(vec![moving()]);
+    apply(&mut state, [paying("elsewhere")]);
+    prepare(&mut state, "out/pay.xml");
+    assert_eq!(answered(&mut state), [Failed]);
+
+    pay(&mut state, "out/pay.xml");
+    assert_eq!((answered(&mut state), reported(&state)), (vec![Accepted], DELIVERED));
+}
+
+#[test]
+fn a_payment_waits_for_a_preparing_schedule_that_waits_for_an_age() {
+    let mut state = cluster(vec![action(ActionKind::Guard)]);
+    apply(&mut state, [answer_route("a"), moving_old_files(), paying("out")]);
+    check(&mut state);
+    assert!(answered(&mut state).is_empty() && report(&state).has_open());
+
+    apply(&mut state, [remove("a", "in/pay.xml")]);
+    assert_eq!((answered(&mut state), reported(&state)), (vec![Rejected], ENDED));
+    assert!(is_skipped(&state));
+}
+
+#[test]
+fn a_backup_does_not_stand_for_the_payment_unless_the_schedules_only_clean_up() {
+    for (preparing, is_open) in [(schedule("in", vec![moving()]), true), (moving_old_files(), false)] {
+        let mut state = cluster(guarded_with(step(ActionKind::Copy, r#""account":"b""#)));
+        apply(&mut state, [answer_route("a"), preparing, paying("out")]);
+        let id = arrives(&mut state, "in/pay.xml", 1);
+        guard(&mut state, id);
+        let copy = RunChange::Place { account: Some(name("b")), paths: vec![path("x")], moves: false, replaces: false };
+        change(&mut state, id, copy);
+        ended(&mut state, id, WorkEnd::Done);
+        assert_eq!(report(&state).has_open(), is_open);
+        assert_eq!(answered(&mut state).is_empty(), is_open);
+
+        apply(&mut state, [remove("a", "in/pay.xml")]);
+        let expected = if is_open { (vec![Failed], [0, 2, 1, 0, 1, 0]) } else { (Vec::new(), DELIVERED) };
+        assert_eq!((answered(&mut state), reported(&state)), expected);
+    }
+}
+
+#[test]
+fn a_payment_whose_prepared_copy_is_deleted_has_failed_although_its_original_remains() {
+    let mut state =
+        checked(vec![step(ActionKind::Copy, r#""folder":"out""#), step(ActionKind::Move, r#""folder":"done""#)]);
+    let id = run_with(&mut state, "in/pay.xml");
+    change(&mut state, id, place(&["out/pay.xml"], false));
+    change(&mut state, id, place(&["done/pay.xml"], true));
+    ended(&mut state, id, WorkEnd::Done);
+    assert!(answered(&mut state).is_empty() && !is_skipped(&state));
+
+    apply(&mut state, [remove("a", "out/pay.xml")]);
+    assert_eq!((answered(&mut state), reported(&state)), (vec![Failed], ENDED));
+}
+
+#[test]
+fn a_payment_that_its_sender_takes_into_a_share_is_delivered_there_and_skipped_at_its_site() {
+    let mut state = sharing(vec![action(ActionKind::Guard)]);
+    apply(&mut state, [answer_route("a"), paying("in")]);
+    check(&mut state);
+
+    apply(&mut state, [relocate("a", "in/pay.xml", "out/pay.xml"), remove("a", "out/pay.xml")]);
+    assert_eq!((answered(&mut state), reported(&state)), (vec![Failed], [0, 2, 1, 0, 1, 0]));
 }
 
 #[test]

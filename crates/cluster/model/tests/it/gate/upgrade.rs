@@ -55,3 +55,30 @@ fn a_consent_is_refused_until_the_upgrade_is_finished_and_keeps_its_fields_in_th
     assert!(matches!(state.check_formats(&release(1)), Err(Rejection::FeatureNotActive { .. })));
     assert_eq!(EncodedCommand::new(&release(1)).decode(), Some(release(1)));
 }
+
+#[test]
+fn the_copy_of_a_payment_that_was_packed_before_the_upgrade_is_held() {
+    let mut state = three_nodes();
+    let formats = state.use_formats(Release::PREVIOUS, "test", CREATED_MS);
+    apply(&mut state, [formats, route("a", "file.received", vec![action(ActionKind::Guard)])]);
+    for blob in [1, 2] {
+        let id = arrives(&mut state, &format!("pay{blob}"), blob);
+        change(&mut state, id, RunChange::Guard(Box::new(with_id(&blob.to_string()))));
+        ended(&mut state, id, WorkEnd::Done);
+    }
+    apply(&mut state, [crate::folders::copy_in("a", "pay2", "out/copy")]);
+    let id = batch(&mut state, action(ActionKind::Compress));
+    change(&mut state, id, result("out/all", 3));
+    change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    ended(&mut state, id, WorkEnd::Done);
+    state.apply(&state.use_formats(Release::newest(), "test", CREATED_MS)).unwrap();
+    while state.has_backlog() {
+        passes(&mut state, 1);
+    }
+
+    apply(&mut state, [super::later_runs::schedule("out", vec![send()])]);
+    for (file, leaves) in [("out/all", true), ("out/copy", false)] {
+        let id = super::later_runs::run_with(&mut state, file);
+        assert_eq!(deliver(&mut state, id), leaves, "{file}");
+    }
+}

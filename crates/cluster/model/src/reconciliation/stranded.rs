@@ -1,0 +1,104 @@
+//! Files that leave the reach of their schedule, while their contents remain under some other name.
+
+use super::addressee::Addressee;
+use super::endings::{DELETED, has_one_reference, known_paths, remaining_names};
+use super::fact::{Affected, ClosureKind, FactKind};
+use super::has_delivery;
+use super::ledger::FileLedger;
+use super::obligation::{Discharge, Obligation};
+use super::recording::{is_recording, record};
+use crate::files::FileRecord;
+use crate::ids::TransferId;
+use crate::names::{AccountName, FilePath};
+use crate::queue::EventRecord;
+use crate::routes::passing_steps;
+use crate::state::State;
+use crate::transfers::{self, MarkChange, Transfer, Undelivered};
+use crate::{gate, runs};
+
+/// Whether a destination is still owed the file, wherever its row is.
+pub(crate) fn is_open(state: &State, file: TransferId) -> bool {
+    state.transfer(file).map_or_else(|| state.history.open_transfers().contains(&file), Transfer::is_owed)
+}
+
+/// Whether the account's file has missed a later run, and waits for no other.
+pub(crate) fn has_missed_run(state: &State, account: &AccountName, file: TransferId) -> bool {
+    let Some(row) = state.transfer(file).filter(|row| row.account == *account) else { return false };
+    let is_missed = |one: &Obligation<'_>| {
+        one.work.is_none()
+            && matches!(one.end, Some((_, Discharge::Ended(ClosureKind::Deleted | ClosureKind::Skipped, _))))
+    };
+    let obligations = FileLedger::of(row.facts(), u64::MAX).obligations;
+    obligations.iter().any(is_missed) && !obligations.iter().any(Obligation::is_open)
+}
+
+/// Marks the undelivered files that a completed schedule leaves where no other one finds them. `facts` are those of its end.
+pub(super) fn mark_stranded_selections(state: &mut State, event: &EventRecord, facts: &[(Vec<TransferId>, FactKind)]) {
+    if event.file().is_some() || passing_steps(&event.route.steps).next().is_some() {
+        return;
+    }
+    let ends_wait = |fact: &FactKind| {
+        matches!(fact, FactKind::Ended(end)
+            if end.kind.is_completion() && end.awaited.is_empty() && end.affected == Affected::RunAndWaiting(event.id))
+    };
+    let is_undelivered = |file: &TransferId| {
+        let is_unsent = match state.transfer(*file) {
+            Some(row) => row.mark().is_none() && !has_delivery(state, *file) && !state.gate.has_records(*file),
+            None => state.gate.is_unsent(*file),
+        };
+        is_unsent && is_open(state, *file) && !state.gate.has_bar(*file) && !state.gate.follows_parts(*file)
+    };
+    let ended = facts.iter().filter(|(_, fact)| ends_wait(fact)).flat_map(|(files, _)| files).copied();
+    let mut stranded: Vec<_> = ended.filter(is_undelivered).collect();
+    // A schedule that only may share a file has decided that it stays.
+    let may_share = |path: &FilePath| event.route.sharing_of(state, &event.account, path).is_some();
+    if stranded.is_empty() || state.runs.originals(event).iter().any(|one| may_share(&one.path)) {
+        return;
+    }
+
+    let names = remaining_names(state, event);
+    let is_readable = |path: &FilePath| state.share_around(&event.account, path).is_some();
+    stranded.retain(|file| {
+        !names.get(file).into_iter().flatten().any(is_readable) && !gate::is_in_other_run(state, event, *file)
+    });
+    for file in stranded {
+        transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));
+    }
+}
+
+/// Ends the wait of a file that loses the only name under which a later run would have found it.
+pub(crate) fn note_lost_place(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) {
+    let id = file.transfer;
+    if has_one_reference(state, file.blob) || !is_recording(state) || state.gate.follows_parts(id) {
+        return;
+    }
+    let Some(row) = state.transfer(id).filter(|row| row.account == *account) else { return };
+    let is_other_place = |other: &FilePath| {
+        other != path
+            && state.file(account, other).is_some_and(|entry| state.gate.is_contained_in(id, entry))
+            && gate::is_awaited_at(state, account, other, id)
+    };
+    let is_lost = gate::is_awaited_at(state, account, path, id)
+        && row.is_owed()
+        && !known_paths(row).any(is_other_place)
+        && state.gate.pieces_of(id).all(|blob| blob == file.blob || !state.has_live_contents(blob))
+        && state.queue.events_of_contents(file.blob).all(|run| run.account != *account)
+        && runs::contents_selected_by_others(state, account).all(|blob| blob != file.blob);
+    if is_lost {
+        record(state, vec![(vec![id], FactKind::ended(Affected::Waiting, ClosureKind::Deleted, DELETED, Vec::new()))]);
+        crate::outcomes::settle_soon(state, id);
+    }
+}
+
+/// Follows a sender that moves an open payment away from its schedule, and into a shared folder.
+pub(crate) fn note_diversion(state: &mut State, account: &AccountName, to: &FilePath, file: TransferId) {
+    if !is_recording(state) || !state.transfer(file).is_some_and(Transfer::is_owed) {
+        return;
+    }
+    let mailbox = FactKind::ended(Affected::Waiting, ClosureKind::Completed, "", vec![Addressee::Mailbox]);
+    record(state, vec![(vec![file], mailbox)]);
+    if !gate::awaits_other_owner(state, account, to, file) {
+        record(state, vec![(vec![file], FactKind::Readable)]);
+    }
+    crate::outcomes::settle_soon(state, file);
+}
