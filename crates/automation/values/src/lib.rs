@@ -157,7 +157,8 @@ impl Reading {
                 let totals = TotalRows::new(&self.wanted, &sources);
                 totals.iter().try_for_each(|totals| table.check_titles(totals))?;
                 let may_have_titles = !table.has_named_columns;
-                let checks = totals.map_or(RowChecks::None, |totals| RowChecks::Totals { totals, may_have_titles });
+                let checks =
+                    totals.map_or(RowChecks::Delimiters, |totals| RowChecks::Totals { totals, may_have_titles });
                 table.shifts = csv_shifts::ShiftSearch::new(&self.wanted, &sources, remarks.is_lenient);
                 let tallies = rows::read(&mut table, &self.wanted, &sources, checks, remarks)?;
                 table.shifts.finish(remarks)?;

@@ -66,7 +66,12 @@ pub(crate) trait Rows {
 /// How a format finds the rows that would make a sum or a count wrong.
 pub(crate) enum RowChecks<'a> {
     None,
-    Totals { totals: TotalRows<'a>, may_have_titles: bool },
+    /// CSV in which no value searches for totals.
+    Delimiters,
+    Totals {
+        totals: TotalRows<'a>,
+        may_have_titles: bool,
+    },
     Lines,
 }
 
@@ -268,14 +273,14 @@ pub(crate) fn read(
     let mut is_first = true;
     let mut length_before = None;
     let may_have_titles = matches!(checks, RowChecks::Totals { may_have_titles: true, .. });
-    let is_csv = matches!(checks, RowChecks::Totals { .. });
+    let is_csv = matches!(checks, RowChecks::Delimiters | RowChecks::Totals { .. });
     while has_row {
         has_row = rows.next(&mut next)?;
         let mut role = RowRole::Entry;
         let mut record_lengths: Option<Vec<usize>> = None;
         let mut has_usual_length = false;
         match &mut checks {
-            RowChecks::None => {}
+            RowChecks::None | RowChecks::Delimiters => {}
             RowChecks::Totals { totals, .. } => role = totals.classify(&row, !has_row),
             RowChecks::Lines => {
                 let length = characters_in(&row);
