@@ -14,7 +14,7 @@ use crate::{ReadError, ReadPosition, ReadProblem};
 /// What a row looks like if another delimiter splits it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Resemblance {
-    /// A whole number behind a space, as in `January 4, 2027`.
+    /// The number belongs to a text, as in `January 4, 2027` or `Saldo 1.234,56`.
     Note,
     Entry,
 }
@@ -74,7 +74,14 @@ fn resemblance_of(row: &Row, source: &RowSource) -> Option<Resemblance> {
             return is_entry.then_some(Resemblance::Entry);
         };
         let number = fields.get(column).filter(|text| is_figure(bare(text)))?;
-        let is_prose = number.starts_with(' ') && has_digits(number.trim().trim_end_matches('.'), 1..=4);
+        let is_listed = number.starts_with(' ') && has_digits(number.trim().trim_end_matches('.'), 1..=4);
+        let continues_number = column.checked_sub(1).map(|before| fields[before]).is_some_and(|before| {
+            before.ends_with(|last: char| last.is_ascii_digit())
+                && fields.len() == column + 1
+                && line.ends_with(&format!(",{number}"))
+                && (has_digits(number, 1..=2) || before.contains(' '))
+        });
+        let is_prose = is_listed || (is_one_cell && continues_number);
         Some(if is_prose && !has_required_text { Resemblance::Note } else { Resemblance::Entry })
     };
     other_splits(&line, own).filter(|fields| meets_tests(fields, source)).filter_map(judge).max()

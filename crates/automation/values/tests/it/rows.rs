@@ -233,6 +233,7 @@ fn a_row_that_another_delimiter_would_bring_into_a_sum_fails() {
 fn a_row_with_another_delimiter_that_does_not_fail_the_file_is_named() {
     for (values, file, sum) in [
         ("a=sum(b[b!=])", "a;b;c\nJanuary 4, 2027, page 1;;\nAnn;10,50;\n", "10.50"),
+        ("a=sum(b[b!=])", "a;b;c\nSaldo 1.234,56;;\nAnn;10,50;\n", "10.50"),
         ("a=sum(3[1=D])|all-rows|or:0", "H;20270104\nD,Bob,1250000\n", "0"),
     ] {
         let mut remarks = flotilla_values::RowRemarks::default();

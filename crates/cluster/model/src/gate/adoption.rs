@@ -119,6 +119,7 @@ fn is_packed_away(state: &State, row: &Transfer) -> bool {
         match state.file(account, &name.path) {
             Some(entry) if entry.transfer == row.id => false,
             Some(entry) if state.transfer(entry.transfer).is_none_or(|other| other.blob != entry.blob) => true,
+            _ if name.path.file_name() == row.path.file_name() => false,
             _ => [".zip", ".tar", ".gz", ".tgz"].iter().any(|ending| name.path.as_str().ends_with(ending)),
         }
     };

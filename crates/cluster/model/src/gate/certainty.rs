@@ -18,10 +18,15 @@ pub(crate) fn may_have_arrived(state: &State, file: TransferId) -> bool {
         let doubt = row.sender.as_ref().and_then(|sender| crate::recovery::lost_memory_of(state, sender));
         row.may_be_refetched || (doubt.is_some() && crate::recovery::guards_doubt(state).is_some())
     };
+    // A file that was stopped in its own run has never been readable.
+    let is_shared_by_sender = |row: &super::standing::Standing| {
+        let has_passed = || state.transfer(file).is_none_or(|upload| upload.state == crate::TransferState::Processed);
+        !row.shared_by_sender.is_empty() && (row.bar.is_none() || has_passed())
+    };
     gate.has_records(file)
         || gate.flights_of_file(file).next().is_some()
         || gate.awaits_adoption(file)
-        || gate.standings.get(&file).is_some_and(|row| !row.shared_by_sender.is_empty() && row.bar.is_none())
+        || gate.standings.get(&file).is_some_and(is_shared_by_sender)
         || gate.standings.get(&file).is_some_and(|row| row.has_unknown_deliveries || may_repeat_lost_file(row))
         || crate::recovery::lost_period(state).is_some_and(|period| period.may_hide_run_of(state, file))
 }

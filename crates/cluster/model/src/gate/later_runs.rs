@@ -45,10 +45,13 @@ pub(crate) fn awaits_owner(state: &State, account: &AccountName, path: &FilePath
 
 /// Whether a step has sent, published or moved the file to a destination. A copy or a call may be only a backup or an announcement.
 fn has_final_delivery(state: &State, account: &AccountName, file: TransferId) -> bool {
-    let is_copy = |step: &Step| step.kind() == "copy" && step.passes_file_on();
-    state.gate.records_of(file).any(|(key, _)| match key.recipient {
+    let gets_copies = |receiver: &str| {
+        let copies = all_routes_of(state, account).flat_map(|route| &route.steps).filter(|step| step.kind() == "copy");
+        copies.filter_map(Step::receiving_account).any(|to| to.name == receiver || to.name.contains('{'))
+    };
+    state.gate.records_of(file).any(|(key, _)| match &key.recipient {
         Recipient::Site(_) => true,
-        Recipient::Account(_) => !all_routes_of(state, account).any(|route| route.steps.iter().any(is_copy)),
+        Recipient::Account(receiver) => !gets_copies(receiver),
         Recipient::Links | Recipient::Webhook(_) | Recipient::Program(_) | Recipient::SharedFolder(_) => false,
     })
 }

@@ -90,7 +90,8 @@ impl Derivation<'_> {
             }
         }
         // A later run may take the results of files without a guard to one.
-        let may_meet_guard = sources.len() > 1 && all_routes_of(state, &event.account).any(Route::has_guard);
+        let has_guard = || all_routes_of(state, &event.account).any(Route::has_guard);
+        let may_meet_guard = sources.len() > 1 && has_guard();
         // An archive of archives can grow for ever, but its open files cannot.
         let has_room = sources.len() * self.results.len() <= state.limits.run_files;
         let is_followed = |file: TransferId| {
@@ -109,7 +110,8 @@ impl Derivation<'_> {
         }
         let names: Vec<_> = self.results.iter().map(|one| one.file.path.file_name()).collect();
         for (file, portions) in sources {
-            if state.gate.is_guarded(file) && (doubled.contains(&file) || Portion::have_overlap(&portions)) {
+            let is_doubled = doubled.contains(&file) || (portions.len() > 1 && Portion::have_overlap(&portions));
+            if is_doubled && (state.gate.is_guarded(file) || has_guard()) {
                 traces.doubled.entry(file).or_default().extend(contents());
             }
             let portions = Portion::joined(portions);

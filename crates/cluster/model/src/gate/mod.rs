@@ -20,6 +20,7 @@
 //! | `later_runs` | files that await a schedule which shares them, or their shared folder's owner |
 //! | `parts`, `part_runs` | the parts of an archive that such runs, or downloads, take one by one |
 //! | `portion`, `lineage`, `part_copies` | the share of a file that a step's result stands for, and its deliveries |
+//! | `other_runs` | files that several runs have at the same time |
 //! | `packed` | archives that a step has made of several guarded files |
 //! | `lost_originals` | originals that `afterwards` must deliver although their names are gone |
 //! | `places` | paths at sites: the latest version, and the trigger that must follow |
@@ -57,6 +58,7 @@ mod lost_originals;
 mod lost_periods;
 mod objection;
 mod old_fetches;
+mod other_runs;
 mod packed;
 mod part_copies;
 mod part_runs;
@@ -118,10 +120,11 @@ pub(crate) use lost_periods::{
     may_doubt_run, note_abandoned_run, note_late_twin, note_refetched_file, note_run_by_name,
 };
 pub(crate) use old_fetches::{may_repeat_old_fetch, note_old_fetch, note_uncertain_download};
+pub(crate) use other_runs::{files_in_other_runs, files_with_part_in_other_runs};
 pub(crate) use packed::{packed_records, with_packed};
 pub(crate) use part_copies::digest_of_part;
 pub(crate) use part_runs::{follow_parts, note_passed_parts};
-pub(crate) use parts::{has_part_in_other_run, has_waiting_part, is_in_other_run, mark_for_parts, note_selected_parts};
+pub(crate) use parts::{has_waiting_part, mark_for_parts, note_selected_parts};
 pub(crate) use places::note_places;
 pub(crate) use refusals::has_failed_to_send;
 pub(crate) use sender_entries::{FolderEntries, SenderEntry};

@@ -67,9 +67,14 @@ impl Passage<'_> {
 
     /// Whether the step is about to give their names to equal entries of the file. They get their portions only then.
     fn has_equal_results(&self, file: TransferId) -> bool {
-        let mut seen = BTreeSet::new();
-        let mut results = self.state.runs.held_results(self.event.id).map(|one| &one.file);
-        results.any(|one| one.transfer == file && one.length > FLAG_BYTES_MAX && !seen.insert(one.sha256))
+        let files = self.with_equal_results.get_or_init(|| {
+            let mut seen = BTreeSet::new();
+            let results = self.state.runs.held_results(self.event.id).map(|one| &one.file);
+            let repeated =
+                results.filter(|one| one.length > FLAG_BYTES_MAX && !seen.insert((one.transfer, one.sha256)));
+            repeated.map(|one| one.transfer).collect()
+        });
+        files.contains(&file)
     }
 
     /// The portions of `file` that leave with the run's file at `position`.

@@ -106,20 +106,6 @@ pub(super) fn is_in_run(state: &State, account: &AccountName, contents: BlobId) 
     runs::contents_selected_by_others(state, account).any(|other| other == contents)
 }
 
-/// Whether another run of the event's account has selected the file, or a form of it.
-pub(crate) fn is_in_other_run(state: &State, event: &EventRecord, file: TransferId) -> bool {
-    let upload = state.transfer(file).map(|row| row.blob);
-    let contents: BTreeSet<_> = state.gate.contents_of(file).chain(upload).collect();
-    runs::contents_selected_beside(state, event).any(|blob| contents.contains(&blob))
-}
-
-/// Whether another run of the event's account is going to deliver a part of the file.
-pub(crate) fn has_part_in_other_run(state: &State, event: &EventRecord, file: TransferId) -> bool {
-    let is_undelivered = |blob| matches!(state.gate.fate_of(file, blob), None | Some(PartFate::Selected));
-    let parts: BTreeSet<_> = state.gate.pieces_of(file).filter(|blob| is_undelivered(*blob)).collect();
-    !parts.is_empty() && runs::contents_selected_beside(state, event).any(|blob| parts.contains(&blob))
-}
-
 /// Whether a run of `owner` has selected a part, and has not delivered it yet.
 fn has_part_on_its_way(state: &State, owner: &AccountName, file: TransferId) -> bool {
     let mut selected = state.gate.parts_of(file).filter(|(_, fate)| *fate == PartFate::Selected);

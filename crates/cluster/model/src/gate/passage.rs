@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -98,6 +98,7 @@ pub(super) struct Passage<'a> {
     pub(super) terms: Option<SendTerms>,
     scheduled_work: OnceCell<Option<ScheduledWork>>,
     positions: OnceCell<BTreeMap<TransferId, Vec<u32>>>,
+    pub(super) with_equal_results: OnceCell<BTreeSet<TransferId>>,
 }
 
 impl<'a> Passage<'a> {
@@ -139,6 +140,7 @@ impl<'a> Passage<'a> {
             terms,
             scheduled_work: OnceCell::new(),
             positions: OnceCell::new(),
+            with_equal_results: OnceCell::new(),
         };
         (!passage.is_exempt()).then_some(passage)
     }

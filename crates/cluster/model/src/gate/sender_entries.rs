@@ -206,6 +206,7 @@ impl<'a> SenderEntry<'a> {
         let is_lost = state.transfer(self.file.transfer).map(|row| row.mark() == Some(&Undelivered::Gone));
         (is_by_sender && self.is_on_record(state))
             || (was_readable && is_lost.is_none())
+            || (self.is_counted(state) && state.gate.is_doubled_in(self.file.transfer, self.file.blob))
             || (is_lost == Some(true) && self.is_counted(state))
             || (self.is_payment(state) && self.has_had_name_there(state, was_readable))
             || self.precedes_step(state, way)

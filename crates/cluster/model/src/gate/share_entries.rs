@@ -172,7 +172,8 @@ pub(super) fn repeated_file(state: &State, event: &EventRecord, key: &DeliveryKe
     let mut consents = gate.standings.get(&key.file)?.consents.iter();
     let is_released =
         consents.any(|one| matches!(one, Objection::Copies { recipient, .. } if *recipient == key.recipient));
-    // A release without an earlier copy or a twin was for equal parts of this one delivery.
-    let repeats_itself = is_released && (had(key.file) || gate.twins_of(key.file).is_empty());
+    // A release without an earlier copy was for equal parts of this one delivery.
+    let has_delivered_twin = || gate.twins_of(key.file).into_iter().any(|twin| gate.has_records(twin));
+    let repeats_itself = is_released && (had(key.file) || !has_delivered_twin());
     twin.or(repeats_itself.then_some(key.file)).or_else(|| copy_by_other_way(state, event, key.file, &key.recipient))
 }

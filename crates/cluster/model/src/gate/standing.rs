@@ -117,7 +117,7 @@ pub(super) struct Standing {
     /// The other files in each archive that carries this file's transfer, if they have a guard or may meet one.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) packed: BTreeMap<BlobId, BTreeSet<TransferId>>,
-    /// The contents that may have a portion of this guarded file twice, because a step has joined inputs that overlap.
+    /// The contents that may have a portion of this file twice, because a step has joined inputs that overlap.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) doubled: BTreeSet<BlobId>,
 }

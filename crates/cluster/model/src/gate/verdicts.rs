@@ -167,16 +167,16 @@ pub(crate) fn note_lost_name(state: &mut State, account: &AccountName, path: &Fi
     for packed in super::packed_records(state, file) {
         if !super::has_waiting_part(state, packed.transfer) {
             crate::reconciliation::note_lost_name(state, account, &packed);
-            crate::reconciliation::note_lost_place(state, account, path, &packed);
         }
     }
     let is_part = note_lost_part(state, account, path, file);
     if !super::has_waiting_part(state, file.transfer) {
         crate::reconciliation::note_lost_name(state, account, file);
-        crate::reconciliation::note_lost_place(state, account, path, file);
     }
+    let lost = [(path.clone(), file)];
+    crate::reconciliation::note_lost_places(state, account, &lost);
     if !is_part {
-        mark_if_awaited(state, account, &[(path.clone(), file)], &Undelivered::Gone);
+        mark_if_awaited(state, account, &lost, &Undelivered::Gone);
     }
 }
 
@@ -332,7 +332,7 @@ pub(crate) fn withdraw_folder(
         }
         files.iter().for_each(|(name, file)| super::packed::note_lost_archive(state, account, name, file));
         note_lost_parts(state, account, &mut files);
-        files.iter().for_each(|(name, file)| crate::reconciliation::note_lost_place(state, account, name, file));
+        crate::reconciliation::note_lost_places(state, account, &files);
         mark_if_awaited(state, account, &files, &Undelivered::Gone);
         return Ok(());
     }

@@ -174,6 +174,7 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
     let own_place = event.file().map(|file| WorkFile { account: event.account.clone(), file: file.clone() });
     let only_checks = own_place.is_some_and(|one| is_left_to_schedule(state, event, &one))
         || gate::unread_upload(state, event).is_some();
+    let in_other_runs = gate::files_with_part_in_other_runs(state, event, watched);
 
     for file in watched {
         let is_own = event.file().is_some_and(|own| own.transfer == *file);
@@ -189,8 +190,7 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
             };
             let route = is_completed.then_some(&*event.route);
             let waits = |one: &WorkFile| is_awaited_after(state, one, route) || is_left_to_schedule(state, event, one);
-            let has_open_part =
-                gate::has_waiting_part(state, *file) || gate::has_part_in_other_run(state, event, *file);
+            let has_open_part = gate::has_waiting_part(state, *file) || in_other_runs.contains(file);
             let is_final = (is_last_run || !row.work.places.iter().any(waits)) && !has_open_part;
             let is_skipped = state.transfer(*file).is_some_and(|transfer| transfer.marked_as().is_some());
             row.work.is_delivered |= is_done && is_final && !is_skipped;

@@ -99,12 +99,13 @@ pub(super) fn note_collection(state: &mut State, event: &EventRecord, mut files:
     }
     let mut names = remaining_names(state, event);
     let is_completed = end == EventEnd::Completed;
+    let in_other_runs = gate::files_with_part_in_other_runs(state, event, &files);
     let mut facts = Vec::new();
     for file in files {
         let paths = names.remove(&file).unwrap_or_default();
         let is_barred = state.gate.has_bar(file);
         let is_awaited = paths.iter().any(|path| gate::awaits_owner(state, &event.account, path, file));
-        let has_open_part = gate::has_waiting_part(state, file) || gate::has_part_in_other_run(state, event, file);
+        let has_open_part = gate::has_waiting_part(state, file) || in_other_runs.contains(&file);
         if !is_barred && (is_awaited || has_open_part) {
             continue;
         }

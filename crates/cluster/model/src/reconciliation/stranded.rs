@@ -1,5 +1,7 @@
 //! Files that leave the reach of their schedule, while their contents remain under some other name.
 
+use std::collections::BTreeSet;
+
 use super::addressee::Addressee;
 use super::endings::{DELETED, has_one_reference, known_paths, remaining_names};
 use super::fact::{Affected, ClosureKind, FactKind};
@@ -57,37 +59,49 @@ pub(super) fn mark_stranded_selections(state: &mut State, event: &EventRecord, f
     }
 
     let names = remaining_names(state, event);
+    let in_other_runs = gate::files_in_other_runs(state, event, &stranded);
     let is_readable = |path: &FilePath| state.share_around(&event.account, path).is_some();
-    stranded.retain(|file| {
-        !names.get(file).into_iter().flatten().any(is_readable) && !gate::is_in_other_run(state, event, *file)
-    });
+    stranded.retain(|file| !names.get(file).into_iter().flatten().any(is_readable) && !in_other_runs.contains(file));
     for file in stranded {
         transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));
     }
 }
 
-/// Ends the wait of a file that loses the only name under which a later run would have found it.
-pub(crate) fn note_lost_place(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) {
+/// Whether an open file has no other name under which a later run would find it, although its contents remain.
+fn is_last_place(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
     let id = file.transfer;
-    if has_one_reference(state, file.blob) || !is_recording(state) || state.gate.follows_parts(id) {
-        return;
+    if has_one_reference(state, file.blob) || state.gate.follows_parts(id) {
+        return false;
     }
-    let Some(row) = state.transfer(id).filter(|row| row.account == *account) else { return };
+    let Some(row) = state.transfer(id).filter(|row| row.account == *account) else { return false };
     let is_other_place = |other: &FilePath| {
         other != path
             && state.file(account, other).is_some_and(|entry| state.gate.is_contained_in(id, entry))
             && gate::is_awaited_at(state, account, other, id)
     };
-    let is_lost = gate::is_awaited_at(state, account, path, id)
+    gate::is_awaited_at(state, account, path, id)
         && row.is_owed()
         && !known_paths(row).any(is_other_place)
         && state.gate.pieces_of(id).all(|blob| blob == file.blob || !state.has_live_contents(blob))
         && state.queue.events_of_contents(file.blob).all(|run| run.account != *account)
-        && runs::contents_selected_by_others(state, account).all(|blob| blob != file.blob);
-    if is_lost {
-        record(state, vec![(vec![id], FactKind::ended(Affected::Waiting, ClosureKind::Deleted, DELETED, Vec::new()))]);
-        crate::outcomes::settle_soon(state, id);
+}
+
+/// Ends the waits of the files that lose the only name under which a later run would have found them.
+pub(crate) fn note_lost_places(state: &mut State, account: &AccountName, files: &[(FilePath, &FileRecord)]) {
+    let mut lost = Vec::new();
+    for (path, file) in files.iter().filter(|_| is_recording(state)) {
+        let packed = gate::packed_records(state, file);
+        let records = packed.iter().chain([*file]).filter(|one| is_last_place(state, account, path, one));
+        lost.extend(records.map(|one| (one.blob, one.transfer)));
     }
+    if lost.is_empty() {
+        return;
+    }
+
+    let selected: BTreeSet<_> = runs::contents_selected_by_others(state, account).collect();
+    let lost: Vec<_> = lost.into_iter().filter(|(blob, _)| !selected.contains(blob)).map(|(_, id)| id).collect();
+    lost.iter().for_each(|id| crate::outcomes::settle_soon(state, *id));
+    record(state, vec![(lost, FactKind::ended(Affected::Waiting, ClosureKind::Deleted, DELETED, Vec::new()))]);
 }
 
 /// Follows a sender that moves an open payment away from its schedule, and into a shared folder.

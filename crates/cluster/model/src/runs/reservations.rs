@@ -98,8 +98,12 @@ pub(crate) fn contents_selected_by_others<'a>(
     })
 }
 
-/// The contents that the other runs of the event's account have selected.
-pub(crate) fn contents_selected_beside<'a>(state: &'a State, event: &'a EventRecord) -> impl Iterator<Item = BlobId> {
+/// The files that the other runs of the event's account have selected, each with its run.
+pub(crate) fn selected_beside<'a>(
+    state: &'a State,
+    event: &'a EventRecord,
+) -> impl Iterator<Item = (&'a EventRecord, &'a FilePath, BlobId)> {
     let others = state.runs.selecting.with(event.account.clone()).filter(|(id, _)| **id != event.id);
-    others.filter_map(|(id, _)| state.runs.rows.get(id)).flat_map(|run| run.selected.iter().map(|(_, blob)| *blob))
+    let runs = others.filter_map(|(id, _)| state.queue.events().get(id).zip(state.runs.rows.get(id)));
+    runs.flat_map(|(other, run)| run.selected.iter().map(move |(path, blob)| (other, path, *blob)))
 }
