@@ -20,8 +20,10 @@ use crate::queue::EventState;
 use crate::state::State;
 use crate::step_report::{StepReport, StepResult};
 use crate::tracking::{self, TransferChange};
-use crate::transfers::{self, RESTORE_KIND, Transfer};
-use crate::{BlobTaken, FileHeld, LateRunMissing, NameTaken, NoSuchBlob, TooManyFiles, expectations, runs};
+use crate::transfers::{self, MarkChange, RESTORE_KIND, Transfer, TransferState, Undelivered};
+use crate::{
+    BlobTaken, FileHeld, LateRunMissing, NameTaken, NoSuchBlob, TooManyFiles, expectations, reconciliation, runs,
+};
 
 /// Contents of an interrupted restore are kept this long for its repetition.
 const STAGED_FOR_MS: u64 = 86_400_000;
@@ -144,6 +146,9 @@ fn make_late_change(state: &mut State, origin: &LateOrigin, change: &LateChange)
     {
         state.gate.note_late_quarantine(file);
     }
+    if let LateKey::Transfer(file) = change.key {
+        mark_if_stranded(state, file);
+    }
     let count = |is_meant: fn(&LateEffect) -> bool| change.effects.iter().filter(|one| is_meant(one)).count() as u32;
     let record = LateRecord {
         source: change.source,
@@ -154,6 +159,21 @@ fn make_late_change(state: &mut State, origin: &LateOrigin, change: &LateChange)
     state.recovery.late.restored.insert(change.key, record);
     transfers::prune(state);
     Ok(())
+}
+
+/// Marks a file that the change has left with neither a delivery nor a run to wait for. The old site's records may lack the reason.
+fn mark_if_stranded(state: &mut State, file: TransferId) {
+    let is_stranded = state.transfers.get(&file).is_some_and(|row| {
+        row.mark().is_none()
+            && row.continued_by().is_none()
+            && row.standing().state == TransferState::Processed
+            && reconciliation::has_missed_run(state, &row.account, file)
+            && !reconciliation::has_delivery(state, file)
+            && transfers::deliveries_of(state, row).is_empty()
+    });
+    if is_stranded {
+        transfers::change_mark(state, file, MarkChange::Set(Undelivered::GoneInDoubt));
+    }
 }
 
 fn take_late_effect(state: &mut State, origin: &LateOrigin, effect: &LateEffect) -> Result<(), Rejection> {
@@ -210,7 +230,7 @@ fn take_late_effect(state: &mut State, origin: &LateOrigin, effect: &LateEffect)
         }
         LateEffect::Metadata(late) => late.restore(state)?,
         LateEffect::DoubtFiles(files) => super::late_runs::doubt_files(&mut state.recovery, files),
-        LateEffect::Contests { file, contests } => crate::reconciliation::note_contests(state, *file, contests),
+        LateEffect::Contests { file, contests } => reconciliation::note_contests(state, *file, contests),
         LateEffect::AccountForLostPeriod => account_for_lost_period(state, &origin.former),
         LateEffect::SuspendSchedules(account) => super::late_runs::hold_selections(state, account),
     }
@@ -267,7 +287,7 @@ fn log_late_transfer(state: &mut State, origin: &LateOrigin, transfer: &LateTran
     });
     row.steps.push(origin.report(state.header.clock_ms));
     row.steps.drain(..row.steps.len().saturating_sub(Transfer::STEPS_MAX));
-    crate::reconciliation::note_late_row(state, &row);
+    reconciliation::note_late_row(state, &row);
     let is_renamed = known.as_ref().is_some_and(|known| known.path != row.path);
     if known.is_none() {
         transfers::add_late_arrival(state, &row);

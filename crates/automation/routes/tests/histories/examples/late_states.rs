@@ -1,7 +1,9 @@
 //! The reported states of files from a lost period.
 
 use super::{LATE_FILES, PATH, PROMOTE, RESTORE, SAVE, breaks_no_rule, twin, twin_with_other_name, world_of};
-use crate::action::{Action, Condition, OperatorAction, PartnerAction, Target, Upload, Verb, Way};
+use crate::action::{
+    Action, Condition, OperatorAction, PartnerAction, Recovery, Target, Upload, Verb, Waiver, Way, WayBack,
+};
 use crate::flows::{Flow, Receiver, Sender};
 use crate::setup::Setup;
 use crate::world::World;
@@ -193,4 +195,23 @@ fn a_file_whose_rejection_alone_is_restored_does_not_read_as_processed() {
     let reject = Action::Operator(OperatorAction::One(Verb::Reject, Target::Run(1)));
     let first = [twin(1), SAVE, Action::Work, resubmit, Action::Work, PROMOTE, SAVE, LATE_FILES, reject];
     breaks_no_rule(Flow::Batch, &[&first[..], &[RESTORE, LATE_FILES]].concat());
+}
+
+#[test]
+fn a_waiting_file_that_the_old_site_has_removed_with_its_sender_does_not_read_as_processed() {
+    let mut world = World::new(Setup { has_archive: false, has_lowest_limits: true, ..world_of(Flow::Batch).setup });
+    let replace = Action::Operator(OperatorAction::ReplaceSender(Sender::North));
+    let copy = Action::Recovery(Recovery::FromSaved(WayBack::CopiedDisks, Waiver::Nothing));
+    let late_files = Action::Recovery(Recovery::LateFiles { has_base: true, is_complete: false });
+    for action in [twin_with_other_name(1), SAVE, Action::Work, replace, twin(2), copy, late_files] {
+        world.act(action);
+    }
+    assert!(world.row_of(1).unwrap().undelivered().is_some());
+}
+
+#[test]
+fn an_upload_that_was_lost_at_the_old_site_and_renamed_here_becomes_readable_only_by_its_own_run() {
+    let replace = Action::Operator(OperatorAction::ReplaceSender(Sender::North));
+    let rename = Action::Partner(PartnerAction::Move { file: 1, to: "in/b_7_x" });
+    breaks_no_rule(Flow::SharedUploads, &[twin(1), SAVE, replace, Action::Work, RESTORE, rename, LATE_FILES]);
 }

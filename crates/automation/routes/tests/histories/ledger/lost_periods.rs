@@ -58,6 +58,10 @@ impl Ledger {
         for (number, late) in old.files.iter().filter(|(_, late)| !late.is_lost) {
             let file = self.files.get_mut(number).unwrap();
             if omitted.contains(&late.transfer) {
+                // The gate's facts are restored apart from their file.
+                if late.bars.contains(&Rule::NoRejectedFile) {
+                    file.owed_to.clear();
+                }
                 continue;
             }
             if file.is_lost {

@@ -58,7 +58,7 @@ impl<'a> Sites<'a> {
         Some(if keeps { RunMerge::Keep { old, new } } else { RunMerge::Take(old) })
     }
 
-    /// Whether only the run's hold keeps an upload from the readers of a shared folder, where the old cluster had lost it unread.
+    /// Whether only the open run keeps an upload from the readers of a shared folder, where the old cluster had lost it unread.
     fn withholds_skipped_upload(&self, new: &EventRecord) -> bool {
         let Some(own) = new.file().filter(|own| self.new.share_around(&new.account, &own.path).is_some()) else {
             return false;
@@ -70,7 +70,7 @@ impl<'a> Sites<'a> {
         };
         // The restore removes only the name that the old cluster knew.
         let is_renamed = !crate::runs::is_in_folder(self.new, &new.account, &own.path, own.blob);
-        was_lost && self.new.runs.hold(new.id).is_some_and(|hold| is_renamed || hold.since_ms >= self.promoted_ms())
+        was_lost && (is_renamed || self.new.runs.hold(new.id).is_some_and(|hold| hold.since_ms >= self.promoted_ms()))
     }
 
     /// Whether the old cluster's run waits for a delivery that the new cluster has ended. Nothing would wake that run here.
