@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 
-use crate::csv::{DELIMITERS, texts_of};
+use crate::csv::{DELIMITERS, column_of, texts_of};
 use crate::csv_shifts::is_figure;
 use crate::csv_widths::{has_digits, is_whole_number, may_be_cut};
 use crate::remarks::{RowRemark, RowRemarks};
@@ -25,17 +25,41 @@ pub(crate) struct DelimiterSearch {
     first_note: Option<ReadPosition>,
 }
 
-/// The ways in which the delimiters other than `own` would split the line. Delimiters within quotes do not count.
-fn other_splits(line: &str, own: Option<u8>) -> impl Iterator<Item = Vec<&str>> {
-    let split_at = |other: &u8| {
+/// A line as another delimiter would split it.
+struct Split<'a> {
+    delimiter: u8,
+    fields: Vec<&'a str>,
+}
+
+/// Delimiters within quotes do not count.
+fn other_splits(line: &str, own: Option<u8>) -> impl Iterator<Item = Split<'_>> {
+    let split_at = |delimiter: u8| {
         let mut is_quoted = false;
         let ends_field = |letter: char| {
             is_quoted ^= letter == '"';
-            !is_quoted && letter == char::from(*other)
+            !is_quoted && letter == char::from(delimiter)
         };
-        line.split(ends_field).collect::<Vec<_>>()
+        Split { delimiter, fields: line.split(ends_field).collect() }
     };
-    DELIMITERS.iter().filter(move |other| Some(**other) != own).map(split_at).filter(|fields| fields.len() > 1)
+    let others = DELIMITERS.iter().copied().filter(move |other| Some(*other) != own);
+    others.map(split_at).filter(|split| split.fields.len() > 1)
+}
+
+impl Split<'_> {
+    /// Whether the number in this column belongs to a sentence: behind a comma and a space, or as the rest of an amount behind words.
+    fn is_prose_at(&self, column: usize) -> bool {
+        let number = self.fields[column];
+        let is_listed = number.starts_with(' ') && has_digits(number.trim().trim_end_matches('.'), 1..=4);
+        let units = number.split('.').next().unwrap_or_default();
+        let start = self.fields[..column].iter().rfind(|field| !has_digits(field, 3..=3));
+        let last_word = start.and_then(|text| text.rsplit_once([' ', '$', '€', '£'])).map(|(_, word)| word);
+        is_listed || (self.delimiter == b',' && has_digits(units, 1..=3) && last_word.is_some_and(is_whole_number))
+    }
+
+    /// Whether the last field opens a quote, and so continues on the next line.
+    fn is_unfinished(&self) -> bool {
+        self.fields.last().is_some_and(|last| last.starts_with('"') && last.matches('"').count() % 2 == 1)
+    }
 }
 
 fn bare(field: &str) -> &str {
@@ -51,40 +75,52 @@ fn meets_tests(fields: &[impl AsRef<str>], source: &RowSource) -> bool {
 /// Judges a row that the value's condition has not chosen.
 fn resemblance_of(row: &Row, source: &RowSource) -> Option<Resemblance> {
     let texts = texts_of(row);
-    // The row's own delimiters are only padding.
-    let is_one_cell = texts.iter().skip(1).all(|text| text.is_empty());
-    let mut negated = source.tests().filter(|(_, test)| test.is_negated);
-    let excluding = negated.find(|(start, test)| texts.get(*start).is_some_and(|text| test.is_equal(text)));
     if meets_tests(&texts, source) {
         return None;
     }
-    let own = row.loose_delimiter.filter(|_| !is_one_cell);
-    let line = match own {
-        // A field that has an excluded text was split correctly.
-        Some(own) if excluding.is_none() => texts.join(&char::from(own).to_string()),
-        None if is_one_cell => texts.first()?.to_string(),
-        _ => return None,
-    };
+    // Empty fields at the end may be a spreadsheet's padding.
+    let filled = texts.iter().rposition(|text| !text.is_empty())? + 1;
+    let is_one_cell = filled == 1;
+    let own = if is_one_cell { None } else { Some(row.loose_delimiter?) };
+    let first = String::from_utf8_lossy(column_of(row, 0)?);
+    let mut line = first.to_string();
+    for text in &texts[1..filled] {
+        line.extend(own.map(char::from));
+        line.push_str(text);
+    }
 
+    let mut negated = source.tests().filter(|(_, test)| test.is_negated);
+    let excluding = negated.find(|(start, test)| texts.get(*start).is_some_and(|text| test.is_equal(text)));
     let has_required_text = source.required_texts().next().is_some();
     let number_column = source.span().map(|(column, _)| column).or(excluding.map(|(start, _)| start));
-    let judge = |fields: Vec<&str>| {
+    let judge = |split: Split<'_>| {
+        // A row that has an excluded text was split correctly, unless the other delimiter comes first.
+        let comes_first = is_one_cell || (!row.quoted.contains(&0) && first.contains(char::from(split.delimiter)));
+        if comes_first && split.is_unfinished() {
+            return Some(Resemblance::Entry);
+        }
+        if excluding.is_some() && !comes_first {
+            return None;
+        }
+        let has_columns = split.fields.len() > number_column.unwrap_or(0).max(2);
+        let has_number = split.fields.iter().any(|field| is_figure(bare(field)));
+        let at_least = (is_one_cell && has_columns && has_number).then_some(Resemblance::Note);
+        if !meets_tests(&split.fields, source) {
+            return at_least;
+        }
         let Some(column) = number_column else {
             let is_entry = texts.len() == 1 || (has_required_text && (is_one_cell || own == Some(b',')));
-            return is_entry.then_some(Resemblance::Entry);
+            return is_entry.then_some(Resemblance::Entry).or(at_least);
         };
-        let number = fields.get(column).filter(|text| is_figure(bare(text)))?;
-        let is_listed = number.starts_with(' ') && has_digits(number.trim().trim_end_matches('.'), 1..=4);
-        let continues_number = column.checked_sub(1).map(|before| fields[before]).is_some_and(|before| {
-            before.ends_with(|last: char| last.is_ascii_digit())
-                && fields.len() == column + 1
-                && line.ends_with(&format!(",{number}"))
-                && (has_digits(number, 1..=2) || before.contains(' '))
-        });
-        let is_prose = is_listed || (is_one_cell && continues_number);
-        Some(if is_prose && !has_required_text { Resemblance::Note } else { Resemblance::Entry })
+        let Some(number) = split.fields.get(column).filter(|text| is_figure(bare(text))) else { return at_least };
+        // The other side of a statement, as in `Smith, John;300,00;`.
+        let is_own_decimals = !is_one_cell
+            && split.delimiter == b','
+            && texts.iter().any(|text| is_figure(text) && text.ends_with(&format!(",{number}")));
+        let is_note = split.is_prose_at(column) && !has_required_text;
+        (!is_own_decimals).then_some(if is_note { Resemblance::Note } else { Resemblance::Entry })
     };
-    other_splits(&line, own).filter(|fields| meets_tests(fields, source)).filter_map(judge).max()
+    other_splits(&line, own).filter_map(judge).max()
 }
 
 /// Whether the entry's amount is only the decimals of one that another delimiter would show, as in `Bob;1250,50`.
@@ -97,7 +133,7 @@ fn is_rest_of_amount(row: &Row, texts: &[Cow<'_, str>], column: usize) -> bool {
         let parts = bare(text).split_once(',');
         parts.is_some_and(|(units, decimals)| is_whole_number(units) && has_digits(decimals, 1..=2))
     };
-    other_splits(&texts.join(","), Some(b',')).any(|fields| fields.get(column).is_some_and(is_amount))
+    other_splits(&texts.join(","), Some(b',')).any(|split| split.fields.get(column).is_some_and(is_amount))
 }
 
 impl DelimiterSearch {

@@ -30,7 +30,7 @@ pub(crate) struct ShiftSearch {
 pub(crate) fn is_figure(text: &str) -> bool {
     let digits = text.trim_matches(['-', '+']);
     digits.contains(|one: char| one.is_ascii_digit())
-        && digits.chars().all(|one| one.is_ascii_digit() || ".,' ".contains(one))
+        && digits.chars().all(|one| one.is_ascii_digit() || ".,'\u{2019} \u{a0}\u{202f}".contains(one))
 }
 
 impl ShiftSearch {

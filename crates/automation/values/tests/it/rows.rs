@@ -218,6 +218,13 @@ fn a_row_that_another_delimiter_would_bring_into_a_sum_fails() {
         ("comma", "a=sum(b[b!=])", "a;b;c\nAnn;10,50;\n\"Bob,\"\"1250000,50\"\",\";;\n"),
         ("comma", "a=sum(b[b!=])", "a;b;c\nAnn;10,50;\n\"Bob;1250000,50;\";;\n"),
         ("comma", "a=sum(b[b!=])", "a;b;c\nAnn;10,50;\nBob,12,;;\n"),
+        ("", "a=sum(c[c!=])", "a,b,c,d\n1/4,Ann,10.50,\n1/4;Smith, J;9000.00;,,\n"),
+        ("", "a=sum(c[c!=])", "a,b,c,d\n1/4,Ann,10.50,\n1/4;Wages;9,000.00;,,\n"),
+        ("comma", "a=sum(c[c!=])", "a;b;c;d\n4.1.;Ann;10,50;\n4.1.,Lohn; Jan,9000.00,;;\n"),
+        ("comma", "a=sum(c[c!=])", "a;b;c;d\n4.1.;Ann;10,50;\n\"4.1.;Lohn;9\u{a0}000,00;\";;;\n"),
+        ("comma", "a=sum(c[c!=])", "a;b;c;d\n4.1.;Ann;10,50;\n4.1.,\"Meier\nBasel\",9000.00\n"),
+        ("comma", "a=sum(c[c!=])", "a;b;c;d\n4.1.;Ann;10,50;\n\tBob\t9000,00;;;\n"),
+        ("comma", "a=sum(b[b!=])", "a;b;c\n4.1.;10,50;\n04.01.2027,125.50,;;\n"),
         ("comma", "a=count([b!=])", "a;b;c\nAnn;10,50;\nBob,1250,;;\n"),
         ("comma", "a=count([1=D])", "D;Ann;10,50\nD,Bob,1250;;\n"),
         ("", "a=sum(2[3=EUR])", "Ann,10.50,EUR\n\"Bob,1250.50,EUR\",,\n"),
@@ -234,6 +241,9 @@ fn a_row_with_another_delimiter_that_does_not_fail_the_file_is_named() {
     for (values, file, sum) in [
         ("a=sum(b[b!=])", "a;b;c\nJanuary 4, 2027, page 1;;\nAnn;10,50;\n", "10.50"),
         ("a=sum(b[b!=])", "a;b;c\nSaldo 1.234,56;;\nAnn;10,50;\n", "10.50"),
+        ("a=sum(b[b!=])", "a;b;c\nOpening balance $1,234,567.89;;\nAnn;10,50;\n", "10.50"),
+        ("a=sum(c[c!=])", "a;b;c\nSollzins 9,75 Habenzins 0,25;;\nAnn;x;10,50\nSmith, John;300,00;\n", "10.50"),
+        ("a=sum(b[c=EUR])", "a;b;c\nBob,9000,00,EUR,x;;\nAnn;10,50;EUR\n", "10.50"),
         ("a=sum(3[1=D])|all-rows|or:0", "H;20270104\nD,Bob,1250000\n", "0"),
     ] {
         let mut remarks = flotilla_values::RowRemarks::default();
