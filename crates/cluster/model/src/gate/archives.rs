@@ -1,6 +1,6 @@
 //! Archives at the gate. Files that one run unpacks and guards share a standing, so a release must name the duplicates among them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -42,6 +42,7 @@ pub(crate) fn note_repeated_parts(state: &mut State, files: &[WorkFile], duplica
         return false;
     }
     let mut by_archive: BTreeMap<TransferId, RepeatedParts> = BTreeMap::new();
+    let mut inner_twins: BTreeMap<TransferId, BTreeSet<_>> = BTreeMap::new();
     for (position, is_inner_twin) in duplicates {
         let file = &files[*position].file;
         let standing = state.gate.standings.get(&file.transfer);
@@ -51,6 +52,8 @@ pub(crate) fn note_repeated_parts(state: &mut State, files: &[WorkFile], duplica
             ..standing.repeated_parts.as_deref().cloned().unwrap_or_default()
         });
         parts.has_inner_twins |= *is_inner_twin;
+        let portions = state.gate.portions_of(file.transfer, file.blob).iter().filter(|_| *is_inner_twin);
+        inner_twins.entry(file.transfer).or_default().extend(portions.cloned());
         let name = file.path.to_string();
         if parts.names.contains(&name) {
             continue;
@@ -63,7 +66,10 @@ pub(crate) fn note_repeated_parts(state: &mut State, files: &[WorkFile], duplica
     }
     let has_inner_twins = by_archive.values().any(|parts| parts.has_inner_twins);
     for (archive, parts) in by_archive {
-        state.gate.change_standing(archive, |row| row.repeated_parts = Some(Box::new(parts)));
+        state.gate.change_standing(archive, |row| {
+            row.repeated_parts = Some(Box::new(parts));
+            row.inner_twins.extend(inner_twins.remove(&archive).unwrap_or_default());
+        });
     }
     has_inner_twins
 }

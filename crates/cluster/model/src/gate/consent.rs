@@ -330,6 +330,8 @@ fn open_twins(state: &State, event: &EventRecord, held: &[TransferId], named: Op
             row.sender.as_ref() == Some(&event.account)
                 && !row.is_processed
                 && !row.has_parts
+                // The other payments of its archive would be stranded.
+                && !row.archives.iter().any(|archive| state.has_live_contents(*archive))
                 && expiry::exists(state, *twin, row)
         });
         is_own && !has_entered_share(state, *twin) && !gate.is_refused(*twin) && !held.contains(twin)

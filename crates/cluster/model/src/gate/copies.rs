@@ -157,6 +157,8 @@ impl Gate {
             || row.has_facts_of_arrival()
             || !row.portions.is_empty()
             || !row.packed.is_empty()
+            || !row.archives.is_empty()
+            || !row.doubled.is_empty()
             || row.has_unknown_deliveries;
         let is_related = !row.families.is_empty() || self.members(file).next().is_some();
         let has_deliveries = self.records_of(file).next().is_some() || self.flights_of_file(file).next().is_some();

@@ -233,6 +233,8 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
         portions,
         packed,
         doubled,
+        archives,
+        inner_twins,
         // The other site may have delivered the file in the same event.
         failed_sends: _,
     } = late;
@@ -255,6 +257,8 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
     own.portions.extend(portions);
     own.packed.extend(packed);
     own.doubled.extend(doubled);
+    own.archives.extend(archives);
+    own.inner_twins.extend(inner_twins);
     own.has_parts |= has_parts;
     own.is_split |= is_split;
     own.has_left |= has_left;

@@ -109,6 +109,8 @@ impl Derivation<'_> {
             traces.packed.entry(carrier).or_default().extend(contents().map(|blob| (blob, others.clone())));
         }
         let names: Vec<_> = self.results.iter().map(|one| one.file.path.file_name()).collect();
+        let inputs: Vec<_> = sources.keys().copied().collect();
+        let has_known_repetition = !doubled.is_empty() || (names.len() > 1 && state.gate.has_twins_among(&inputs));
         for (file, portions) in sources {
             let is_doubled = doubled.contains(&file) || (portions.len() > 1 && Portion::have_overlap(&portions));
             if is_doubled && (state.gate.is_guarded(file) || has_guard()) {
@@ -117,19 +119,22 @@ impl Derivation<'_> {
             let portions = Portion::joined(portions);
             let of_results = match names[..] {
                 [_] => vec![portions],
-                _ => self.pieces(&portions, &names, state.gate.is_guarded(file)),
+                _ => {
+                    self.pieces(&portions, &names, state.gate.is_guarded(file) && (is_doubled || !has_known_repetition))
+                }
             };
             traces.portions.entry(file).or_default().extend(contents().zip(of_results));
         }
         Ok(())
     }
 
-    /// A guard that has judged the input has not compared the results, so equal ones count as one piece.
-    fn pieces(&self, portions: &[Portion], names: &[&str], is_judged: bool) -> Vec<Vec<Portion>> {
+    /// A guard that has judged the input has not compared the results, so equal ones count as one piece. Each result of a joint archive
+    /// stands for all its files, so a known repetition must not count against the others.
+    fn pieces(&self, portions: &[Portion], names: &[&str], joins_equals: bool) -> Vec<Vec<Portion>> {
         let mut first_with = BTreeMap::new();
         let mut pieces = Vec::new();
         for (WorkFile { file, .. }, mut piece) in self.results.iter().zip(Portion::cut(portions, names)) {
-            if is_judged && file.length > FLAG_BYTES_MAX {
+            if joins_equals && file.length > FLAG_BYTES_MAX {
                 piece = first_with.entry(file.sha256).or_insert(piece).clone();
             }
             pieces.push(vec![piece]);
@@ -171,7 +176,11 @@ fn store(state: &mut State, traces: Traces) {
         });
     }
     for (file, archives) in archives {
-        state.gate.change_standing(file, |row| row.add_contents(archives));
+        state.gate.change_standing(file, |row| {
+            row.archives.retain(|blob| contents.has_contents(*blob));
+            row.archives.extend(&archives);
+            row.add_contents(archives);
+        });
     }
 }
 

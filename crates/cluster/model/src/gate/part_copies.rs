@@ -30,6 +30,12 @@ pub(super) struct PartCopies {
 }
 
 impl Gate {
+    /// Whether the delivery includes a part that a guard has found twice in its file.
+    pub(super) fn has_inner_twin_in(&self, key: &DeliveryKey) -> bool {
+        let twins = self.standings.get(&key.file).map(|row| &row.inner_twins).filter(|twins| !twins.is_empty());
+        twins.is_some_and(|twins| key.portion.overlaps().into_iter().any(|range| twins.range(range).next().is_some()))
+    }
+
     fn records_within<'a>(
         &'a self,
         file: TransferId,
@@ -65,6 +71,15 @@ impl Passage<'_> {
         overlap(originals) || (position < present && (overlap(results) || self.has_equal_results(file)))
     }
 
+    fn has_known_repetition(&self, carrier: TransferId) -> bool {
+        let gate = &self.state.gate;
+        self.positions_of(carrier).iter().any(|at| {
+            let files = self.transfers_at(*at);
+            let contents = self.files[*at as usize].file.blob;
+            gate.has_twins_among(&files) || files.iter().any(|file| gate.is_doubled_in(*file, contents))
+        })
+    }
+
     /// Whether the step is about to give their names to equal entries of the file. They get their portions only then.
     fn has_equal_results(&self, file: TransferId) -> bool {
         let files = self.with_equal_results.get_or_init(|| {
@@ -72,7 +87,10 @@ impl Passage<'_> {
             let results = self.state.runs.held_results(self.event.id).map(|one| &one.file);
             let repeated =
                 results.filter(|one| one.length > FLAG_BYTES_MAX && !seen.insert((one.transfer, one.sha256)));
-            repeated.map(|one| one.transfer).collect()
+            let mut files: BTreeSet<_> = repeated.map(|one| one.transfer).collect();
+            // The results of a joint archive carry only one of its files, which need not be the repeated one.
+            files.retain(|file| !self.has_known_repetition(*file));
+            files
         });
         files.contains(&file)
     }
@@ -107,7 +125,9 @@ impl Passage<'_> {
         };
         let ranges = own.iter().flat_map(|key| key.portion.overlaps());
         let mut records = ranges.flat_map(|range| self.state.gate.records_within(file, recipient, range));
-        records.any(|(key, record)| is_copy(key, record)) || self.is_doubled_at(position, file, recipient)
+        records.any(|(key, record)| is_copy(key, record))
+            || self.is_doubled_at(position, file, recipient)
+            || own.iter().any(|key| self.state.gate.has_inner_twin_in(key))
     }
 
     fn times_before_run(&self, record: &DeliveryRecord) -> u32 {

@@ -245,9 +245,13 @@ impl Judge<'_> {
             && !latest.is_in_doubt
             && !state.gate.is_guarded(place.file)
             && self.passage.transfers_at(position).len() == 1;
+        // A schedule that leaves its files in their folder sends all versions again, the latest one last.
+        let is_followed = || self.passage.positions_of(latest.file).iter().any(|at| *at > position);
+        let is_trusted =
+            self.passage.scheduled_work().is_some() && (!state.parameters.asks_when_in_doubt() || is_followed());
         if is_overtaken && is_older && is_dispensable && self.passage.can_leave_out() {
             self.ruling.left_out.insert(position, LeftOut::ReplacedBy(latest.file));
-        } else if is_overtaken || (is_older && self.passage.scheduled_work().is_none()) {
+        } else if is_overtaken || (is_older && !is_trusted) {
             self.add_objection(position, place.file, Objection::LaterVersion { file: latest.file });
         }
     }

@@ -174,6 +174,6 @@ pub(super) fn repeated_file(state: &State, event: &EventRecord, key: &DeliveryKe
         consents.any(|one| matches!(one, Objection::Copies { recipient, .. } if *recipient == key.recipient));
     // A release without an earlier copy was for equal parts of this one delivery.
     let has_delivered_twin = || gate.twins_of(key.file).into_iter().any(|twin| gate.has_records(twin));
-    let repeats_itself = is_released && (had(key.file) || !has_delivered_twin());
+    let repeats_itself = (is_released && (had(key.file) || !has_delivered_twin())) || gate.has_inner_twin_in(key);
     twin.or(repeats_itself.then_some(key.file)).or_else(|| copy_by_other_way(state, event, key.file, &key.recipient))
 }

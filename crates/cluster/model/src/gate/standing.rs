@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Gate;
 use super::objection::Objection;
+use super::shares::EXAMINED_MAX;
 use crate::ids::{BlobId, EventId, TransferId};
 use crate::indexed_table::IndexedRow;
 use crate::named::is_default;
@@ -120,6 +121,12 @@ pub(super) struct Standing {
     /// The contents that may have a portion of this file twice, because a step has joined inputs that overlap.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) doubled: BTreeSet<BlobId>,
+    /// The archives in which a step has packed this file with others.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) archives: BTreeSet<BlobId>,
+    /// The parts that a guard has found to repeat other parts of this file.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) inner_twins: BTreeSet<super::portion::Portion>,
 }
 
 /// The last fields count only if one is set, so that stored snapshots keep their digests.
@@ -169,6 +176,12 @@ impl Hash for Standing {
         }
         if !self.doubled.is_empty() {
             ("doubled", &self.doubled).hash(hasher);
+        }
+        if !self.archives.is_empty() {
+            ("archives", &self.archives).hash(hasher);
+        }
+        if !self.inner_twins.is_empty() {
+            ("inner twins", &self.inner_twins).hash(hasher);
         }
     }
 }
@@ -286,6 +299,17 @@ impl Gate {
     pub(crate) fn twins_of(&self, file: TransferId) -> BTreeSet<TransferId> {
         let with_members = |family| self.standings.with((family, true)).map(|(id, _)| *id).chain([family]);
         self.families_of(file).flat_map(with_members).filter(|other| *other != file).collect()
+    }
+
+    /// An earlier twin of the file that `is_meant`.
+    pub(crate) fn earlier_twin(&self, file: TransferId, is_meant: impl Fn(TransferId) -> bool) -> Option<TransferId> {
+        let family = self.families_of(file).flat_map(|first| [first].into_iter().chain(self.members(first)));
+        family.take(EXAMINED_MAX).find(|twin| *twin < file && is_meant(*twin) && !self.are_lookalikes(file, *twin))
+    }
+
+    pub(super) fn has_twins_among(&self, files: &[TransferId]) -> bool {
+        let all = BTreeSet::from_iter(files);
+        files.len() > 1 && files.iter().any(|file| self.earlier_twin(*file, |twin| all.contains(&twin)).is_some())
     }
 
     /// Like [`Self::join`], for a judged file that only begins like the earlier one.

@@ -5,11 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::addressee::Addressee;
-use super::fact::{FactKind, Handover};
+use super::fact::{FactKind, Handover, Occasion};
+use super::plans::owed;
 use super::recording::{is_recording, record};
+use super::shares::shared_copy;
 use super::side_files::{SideFile, note_side_files};
 use crate::gate;
-use crate::ids::TransferId;
+use crate::ids::{Sha256, TransferId};
 use crate::queue::{EventRecord, WorkEnd, WorkResult};
 use crate::routes::Step;
 use crate::runs::{DeliveryState, WorkFile};
@@ -85,7 +87,10 @@ impl<'a> DeliveringStep<'a> {
             let url = if let Step::Webhook(webhook) = step { Some(webhook.url.as_str()) } else { None };
             let receiver = placed.map(|one| vec![Addressee::Account(one.account.to_string())]);
             for destination in receiver.as_ref().unwrap_or(&named) {
-                for transfer in transfers::carried_by(state, event.id, file.transfer, file.blob) {
+                let carried = transfers::carried_by(state, event.id, file.transfer, file.blob);
+                // All but the first are sorted.
+                let is_carried = |other: TransferId| carried[0] == other || carried[1..].binary_search(&other).is_ok();
+                for &transfer in &carried {
                     let own_name = (is_call(step) || *destination == Addressee::Links).then_some(&file.path);
                     let part = gate::digest_of_part(state, transfer, file.blob);
                     let source = match url {
@@ -94,7 +99,8 @@ impl<'a> DeliveringStep<'a> {
                     };
                     let is_own_twin =
                         || gate::repeats_other_part(state, event, self.index, position, transfer, destination);
-                    let twin = gate::delivered_twin(state, event, self.index, transfer, destination);
+                    let twin = gate::delivered_twin(state, event, self.index, transfer, destination)
+                        .or_else(|| (carried.len() > 1).then(|| state.gate.earlier_twin(transfer, is_carried))?);
                     if part.is_some() && split.insert(transfer) {
                         facts.push((vec![transfer], FactKind::Split));
                     }
@@ -156,8 +162,26 @@ pub(crate) fn note_publication<'a>(
         return;
     }
     let listed: Vec<_> = placed.map(|(position, one)| (position, Some(one))).collect();
+    note_repeated_members(state, event, step, &listed);
     let facts = DeliveringStep::of(state, event, step).map(|at| at.facts(&listed, FactKind::Arrived));
     record(state, facts.unwrap_or_default());
+}
+
+/// Records a member that repeats another one. Their own transfers do not know of each other.
+fn note_repeated_members(state: &mut State, event: &EventRecord, step: u32, listed: &[(u32, Option<&WorkFile>)]) {
+    if !is_recording(state) || !event.route.steps.get(step as usize).is_some_and(Step::makes_members) {
+        return;
+    }
+    let repeated = listed.iter().find_map(|(position, placed)| {
+        let file = transfers::transfer_at(state, event, *position)?;
+        let destination = Addressee::Account((*placed)?.account.to_string());
+        gate::repeats_other_part(state, event, step, *position, file, &destination).then_some((file, destination))
+    });
+    let Some((file, destination)) = repeated else { return };
+    let plan = owed(event, Occasion::Selection, vec![(step, destination.clone())]);
+    let sha256 = state.transfer(file).map_or(Sha256([0; 32]), |row| row.sha256);
+    let handover = Handover { destination, sha256, twin: Some(file), ..shared_copy(event.id, step, file, Some(file)) };
+    record(state, vec![(vec![file], plan), (vec![file], FactKind::Arrived(Box::new(handover)))]);
 }
 
 pub(crate) fn note_links(state: &mut State, event: &EventRecord, step: u32) {

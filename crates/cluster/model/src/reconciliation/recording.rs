@@ -199,7 +199,9 @@ impl Transfer {
                     }
                     _ => false,
                 });
-                let has_room = new.parts as usize <= PARTS_MAX || of_step.count() < PARTS_MAX;
+                let names_twin = |known: &Fact| matches!(&known.kind, FactKind::Arrived(one) if one.twin.is_some());
+                let is_first_repetition = new.twin.is_some() && !of_step.clone().any(names_twin);
+                let has_room = new.parts as usize <= PARTS_MAX || is_first_repetition || of_step.count() < PARTS_MAX;
                 has_room && (!new.may_be_known || changes_ledger())
             }
             FactKind::Denied(_)

@@ -85,7 +85,8 @@ pub fn with_wildcards(template: &str) -> String {
 impl Step {
     pub(crate) fn sharing_of(&self, state: &State, account: &AccountName, path: &FilePath) -> Option<ShareOutlook> {
         let Self::Action { kind, settings } = self else { return None };
-        if !matches!(kind, ActionKind::Copy | ActionKind::Move | ActionKind::Rename | ActionKind::Afterwards) {
+        let places = matches!(kind, ActionKind::Copy | ActionKind::Move | ActionKind::Rename | ActionKind::Afterwards);
+        if !places && !self.writes_results() {
             return None;
         }
         let template = Reach::of(settings).folder.filter(|_| !self.passes_file_on())?;
@@ -105,6 +106,10 @@ impl Step {
         let mut shared: Vec<_> = state.shares_owned_by(account).iter().map(|one| one.folder.to_string()).collect();
         shared.extend(state.settings_of(account).shared_folders().map(|one| one.name.to_string()));
         shared.iter().any(|one| one.starts_with(known) && is_new_share(one)).then_some(ShareOutlook::Possible)
+    }
+
+    fn writes_results(&self) -> bool {
+        matches!(self.kind(), "compress" | "decompress" | "encrypt" | "decrypt" | "sign" | "verify" | "convert")
     }
 
     /// The other account into which a `copy`, a `move` or a `rename` puts its files.
@@ -201,7 +206,8 @@ impl Route {
             let later = self.steps.iter().enumerate().skip(index + 1);
             let own = later.take_while(|(_, step)| step.kind() != "select" && **step != Step::OnFailure);
             let found = own.filter_map(|(at, step)| {
-                let sharing = step.sharing_of(state, account, path)?;
+                let is_hidden = step.writes_results() && self.has_work_area();
+                let sharing = step.sharing_of(state, account, path).filter(|_| !is_hidden)?;
                 // An original that a step has moved is left alone by `afterwards`.
                 let may_be_gone = step.is_afterwards() && self.steps[index..at].iter().any(Step::is_move);
                 Some(if may_be_gone || condition_of(&self.steps, at).is_some() {

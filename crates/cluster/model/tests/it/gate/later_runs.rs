@@ -50,10 +50,14 @@ pub(super) fn schedule(folder: &str, steps: Vec<Step>) -> Command {
 }
 
 pub(super) fn run_with(state: &mut State, file: &str) -> EventId {
+    run_with_all(state, &[file])
+}
+
+pub(super) fn run_with_all(state: &mut State, files: &[&str]) -> EventId {
     apply(state, [fire(Firing::Now)]);
     let id = claimed(state, 1, 1)[0];
-    let select =
-        RunChange::Select { files: vec![(path(file), state.file(&name("a"), &path(file)).unwrap().blob)], adds: false };
+    let files = files.iter().map(|file| (path(file), state.file(&name("a"), &path(file)).unwrap().blob)).collect();
+    let select = RunChange::Select { files, adds: false };
     let Command::Runs(ChangeRun(command)) = change_of(state, id, select) else { unreachable!() };
     apply(state, [Command::Runs(ChangeRun(ChangeRun { step: 1, ..command }))]);
     id
@@ -483,4 +487,17 @@ fn a_members_report_follows_the_owners_run_after_the_sharing_has_ended() {
     guard(&mut state, id);
     assert!(deliver(&mut state, id));
     assert_eq!(reported(&state), DELIVERED, "{:?}", upload(&state));
+}
+
+#[test]
+fn a_file_waits_for_a_schedule_that_unpacks_it_into_a_share() {
+    let mut state = sharing(vec![action(ActionKind::Guard)]);
+    apply(&mut state, [answer_route("a"), schedule("", vec![step(ActionKind::Decompress, r#""folder":"out""#)])]);
+    let id = payment(&mut state, 1);
+    ended(&mut state, id, WorkEnd::Done);
+    assert_eq!((answered(&mut state), reported(&state)), (Vec::new(), OPEN));
+
+    let id = run_with(&mut state, "pay1");
+    assert!(finishes(&mut state, id, &[result("out/x", 2), RunChange::ReleaseResults { inputs: Inputs::Removed }]));
+    assert_eq!((answered(&mut state), reported(&state)), (vec![Accepted], DELIVERED));
 }

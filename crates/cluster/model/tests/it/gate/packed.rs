@@ -3,7 +3,7 @@
 use flotilla_model::outcomes::FileOutcome::{self, Accepted, Rejected};
 use flotilla_model::reconciliation::{Reconciler, Reconciliation, ReconciliationScope};
 
-use super::later_runs::{remove, run_with, schedule};
+use super::later_runs::{remove, run_with, run_with_all, schedule};
 use super::reconciliation::counts;
 use super::*;
 use crate::folders::{copy_in, relocate};
@@ -154,4 +154,47 @@ fn an_archive_with_more_files_than_a_run_may_have_stands_for_the_open_ones() {
     super::later_runs::guard(&mut state, id);
     assert!(deliver(&mut state, id));
     assert_eq!(counts(&super::reconciliation::so_far(&state)), [0, 3, 3, 0, 0, 0]);
+}
+
+#[test]
+fn a_payment_that_is_packed_with_its_copy_is_held_by_a_later_guard() {
+    let mut state = cluster(vec![action(ActionKind::Read)]);
+    let paying = vec![action(ActionKind::Schedule), action(ActionKind::Select), action(ActionKind::Guard), send()];
+    apply(&mut state, [route("a", "file.scheduled.pay", paying)]);
+    for blob in [1, 2] {
+        let id = arrives(&mut state, &format!("pay{blob}"), blob);
+        ended(&mut state, id, WorkEnd::Done);
+    }
+    apply(&mut state, [copy_in("a", "pay2", "pay3"), schedule("", vec![action(ActionKind::Compress)])]);
+    let id = run_with_all(&mut state, &["pay1", "pay2", "pay3"]);
+    change(&mut state, id, result("out/all.zip", 3));
+    apply(&mut state, [schedule("out", guarded_with(send()))]);
+    change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    ended(&mut state, id, WorkEnd::Done);
+
+    let id = run_with(&mut state, "out/all.zip");
+    super::later_runs::guard(&mut state, id);
+    assert!(!deliver(&mut state, id));
+    assert!(reason(&state, id).contains("may contain transfer 2"), "{}", reason(&state, id));
+}
+
+#[test]
+fn a_packed_payment_cannot_be_withdrawn_and_its_twin_in_the_same_archive_is_listed() {
+    let mut state = crate::snapshots::golden_state("snapshot-v42-archives.bin", &packed(false));
+    let twin = arrives(&mut state, "pay3", 4);
+    change(&mut state, twin, RunChange::Guard(Box::new(with_id("2"))));
+    ended(&mut state, twin, WorkEnd::Returned);
+    assert_eq!(gate::earlier_copies(&state, event(&state, twin)).withdrawable, []);
+    answered(&mut state);
+    assert!(release(&mut state, twin, 0));
+    ended(&mut state, twin, WorkEnd::Done);
+
+    apply(&mut state, [schedule("", vec![action(ActionKind::Compress), send()])]);
+    let id = run_with_all(&mut state, &["out/all.zip", "pay3"]);
+    change(&mut state, id, result("both.zip", 5));
+    change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    assert!(!deliver(&mut state, id));
+    answered(&mut state);
+    assert!(release(&mut state, id, 1) && deliver(&mut state, id));
+    assert_eq!(counts(&super::reconciliation::so_far(&state)), [0, 3, 2, 1, 0, 0]);
 }

@@ -273,3 +273,21 @@ fn equal_entries_need_a_consent_to_enter_a_share_or_to_leave_in_a_new_archive() 
         assert_eq!(report(&state).has_repetitions(), is_equal, "{folder} {packs}");
     }
 }
+
+#[test]
+fn equal_entries_that_a_guard_has_held_are_listed_as_repeated_after_their_release() {
+    let mut state = cluster(vec![action(ActionKind::Decompress), action(ActionKind::Guard), send()]);
+    let id = arrives(&mut state, "all.zip", 1);
+    change(&mut state, id, result("one", 2));
+    change(&mut state, id, result("two", 3));
+    change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    let files = [with_id("1").files, with_id("1").files].concat();
+    change(&mut state, id, RunChange::Guard(Box::new(GuardCheck { files, ..with_id("1") })));
+    ended(&mut state, id, WorkEnd::Returned);
+    state = crate::snapshots::golden_state("snapshot-v42-inner-twins.bin", &state);
+
+    assert!(release(&mut state, id, 1));
+    assert_eq!([0, 1].map(|position| send_file(&mut state, id, position)), [Outcome::Done, Outcome::Done]);
+    ended(&mut state, id, WorkEnd::Done);
+    assert!(report(&state).has_repetitions());
+}
