@@ -99,7 +99,7 @@ pub use fetching::{Marker, archive_of};
 pub use firings::{ScheduleCommand, SchedulePlanner};
 pub use flotilla_model::Reference;
 pub use flotilla_values::Decimal;
-pub use guarding::{guard_check, wait_before_guard};
+pub use guarding::{check_guard_positions, guard_check, wait_before_guard};
 pub use idle_routes::idle_route_warning;
 pub use kinds::*;
 pub use names::{Naming, NamingError};

@@ -1,4 +1,5 @@
-//! Finds `fetch` steps that get in each other's way at a site, because one removes files or a marker that the other needs.
+//! Finds `fetch` steps that get in each other's way at a site, because one removes files or a marker that the other needs, or both
+//! bring the same file into one account.
 
 use flotilla_model::{AccountName, ActionKind, State, Step, routes};
 
@@ -46,11 +47,33 @@ fn enters_folder_of(outer: &FetchStep, inner: &FetchStep) -> bool {
     rest.is_empty() || (outer.recursive && is_below && !rest.split('/').filter(|one| !one.is_empty()).any(is_excluded))
 }
 
+fn list_one_folder(one: &FetchStep, other: &FetchStep) -> bool {
+    one.site == other.site && (enters_folder_of(one, other) || enters_folder_of(other, one))
+}
+
+fn removes(step: &FetchStep) -> bool {
+    step.deletes || step.move_to.is_some()
+}
+
 /// Whether both steps list one folder, and at least one of them removes files there.
 fn meet(one: &FetchStep, other: &FetchStep) -> bool {
-    one.site == other.site
-        && (enters_folder_of(one, other) || enters_folder_of(other, one))
-        && [one, other].iter().any(|step| step.deletes || step.move_to.is_some())
+    list_one_folder(one, other) && (removes(one) || removes(other))
+}
+
+/// Steps with equal folders and depths know of each other's files, and a removed file cannot come again.
+fn both_get_copy(one: &FetchStep, other: &FetchStep) -> bool {
+    list_one_folder(one, other)
+        && (folder_of(one), one.recursive) != (folder_of(other), other.recursive)
+        && !(removes(one) && removes(other))
+        && (takes_files_of(one, other) || takes_files_of(other, one))
+}
+
+/// Whether another step of these accounts fetches files of `own`, which is one of `steps`.
+fn has_second_copy(state: &State, own: &FetchStep, steps: &[Step], accounts: &[AccountName]) -> bool {
+    let copies = |steps: &[Step]| fetches(steps, &[""]).iter().any(|other| both_get_copy(own, other));
+    let stored = || accounts.iter().take(COMPARED_MAX).flat_map(|account| routes::all_routes_of(state, account));
+    // A draft would otherwise be compared with the version that it replaces.
+    copies(steps) || (stored().any(|route| route.steps == steps) && stored().any(|route| copies(&route.steps)))
 }
 
 fn compete(one: &FetchStep, other: &FetchStep) -> bool {
@@ -107,6 +130,13 @@ pub fn rival_fetch_warning(state: &State, steps: &[Step], accounts: &[AccountNam
     if let Some(step) = own.iter().find(|step| has_rival(state, step, accounts)) {
         return Some(format!(
             "several accounts fetch the same files from {}, and the first to remove a file takes it from the others: \
+             separate them with folder, names or exclude",
+            step.site
+        ));
+    }
+    if let Some(step) = own.iter().find(|step| has_second_copy(state, step, steps, accounts)) {
+        return Some(format!(
+            "several steps of one account fetch overlapping folders from {}, so a file can arrive twice: \
              separate them with folder, names or exclude",
             step.site
         ));
@@ -182,6 +212,16 @@ mod tests {
     fn a_recursive_step_is_a_rival_in_its_subfolders() {
         let state = fetching(&["folder=out recursive deletes"]);
         assert!(rival_fetch_warning(&state, &scheduled("folder=out/reports"), &[account(1)]).is_some());
+    }
+
+    #[test]
+    fn steps_that_bring_one_file_into_an_account_twice_get_a_warning() {
+        for (second, warns) in
+            [("folder=out/pay", true), ("folder=out recursive", false), ("folder=out/pay names=*.csv", false)]
+        {
+            let state = fetching(&["folder=out recursive names=*.xml", second]);
+            assert_eq!(rival_fetch_warning(&state, &scheduled(second), &[account(0)]).is_some(), warns, "{second}");
+        }
     }
 
     #[test]

@@ -32,6 +32,7 @@ pub fn setting_warnings(steps: &[Step]) -> Vec<String> {
     warnings.extend(uncounted_deletions(steps));
     warnings.extend(readable_members(steps));
     warnings.extend(expiring_copy(steps));
+    warnings.extend(crate::guarding::early_delivery_warning(steps));
     warnings
 }
 
@@ -133,6 +134,8 @@ mod tests {
         for (lines, expected) in [
             ("schedule cron=@monthly calendar=bank paused", Some("a holiday of bank")),
             ("schedule cron=@monthly", None),
+            ("copy account=bank; guard same=contents", Some("before the guard")),
+            ("copy account=backup; guard same=contents; send site=bank", None),
             ("schedule cron=@daily calendar=bank", None),
             ("select older_than=3m; delete", Some("3m means minutes")),
             ("select fetched_before=6m; delete", Some("6m means minutes")),

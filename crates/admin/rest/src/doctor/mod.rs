@@ -94,7 +94,7 @@ pub(crate) use encryption::encryption_progress;
 pub(crate) use erasure::{is_erasure_overdue, overdue_erasure};
 pub(crate) use expiry::expiries;
 pub(crate) use four_eyes::four_eyes;
-pub(crate) use guards::full_guards;
+pub(crate) use guards::{full_guards, misplaced_guards};
 pub(crate) use history::history_findings;
 pub(crate) use invitations::invitation_findings;
 pub(crate) use latest_recovery::latest_recovery;

@@ -109,6 +109,7 @@ fn findings_of_state(state: &flotilla_model::State, node: NodeId) -> Vec<flotill
     items.extend(crate::doctor::operator_findings(state, node, now_ms()));
     items.extend(crate::doctor::latest_recovery(state, node));
     items.extend(crate::doctor::full_guards(state, node));
+    items.extend(crate::doctor::misplaced_guards(state, node));
     items.extend(crate::doctor::forgotten_ids(state, node));
     items.extend(crate::doctor::stricter_values(state, node));
     items.extend(missed_deadlines(state, node));

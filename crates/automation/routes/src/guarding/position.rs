@@ -1,10 +1,10 @@
-//! Refuses a guard that cannot protect the route's delivery. Stored routes are not checked again, so they keep running.
+//! Refuses a guard that cannot protect the route's delivery. Stored routes keep running, and the doctor names them.
 
 use flotilla_model::{Step, routes};
 
 use crate::{GuardStep, OrderError, StepChange};
 
-pub(crate) fn check_guard_positions(steps: &[Step]) -> Result<(), OrderError> {
+pub fn check_guard_positions(steps: &[Step]) -> Result<(), OrderError> {
     let end = steps.iter().position(|step| *step == Step::OnFailure).unwrap_or(steps.len());
     let steps = &steps[..end];
     for (position, step) in steps.iter().enumerate() {
@@ -23,6 +23,18 @@ pub(crate) fn check_guard_positions(steps: &[Step]) -> Result<(), OrderError> {
         }
     }
     Ok(())
+}
+
+/// A copy or a program before the last guard may prepare the file for a schedule, so it only gets a warning.
+pub(crate) fn early_delivery_warning(steps: &[Step]) -> Option<String> {
+    let normal = steps.split(|step| *step == Step::OnFailure).next()?;
+    let guard = normal.iter().position(|step| step.kind() == "guard")?;
+    let last = normal.iter().rposition(Step::passes_file_on).filter(|last| *last < guard)?;
+    Some(format!(
+        "step {} passes the file on before the guard, which then protects only a schedule or a shared folder: \
+         if that step pays the file, put the guard before it",
+        last + 1
+    ))
 }
 
 fn guard_of(step: &Step) -> Option<GuardStep> {
