@@ -143,6 +143,11 @@ impl LateStanding {
         Self { file, row, records: Vec::new(), replaces_run: false }
     }
 
+    pub(crate) fn withdrawn(file: TransferId, contents: crate::BlobId) -> Self {
+        let row = Standing { is_withdrawn: true, contents: vec![contents], ..Standing::default() };
+        Self { row, ..Self::in_doubt(file, contents) }
+    }
+
     fn add_records(&mut self, records: impl Iterator<Item = (DeliveryKey, DeliveryRecord)>) {
         self.records.extend(records);
         self.row.has_unknown_deliveries |= self.records.len() > ROWS_MAX;

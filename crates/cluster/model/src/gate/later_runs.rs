@@ -43,15 +43,17 @@ pub(crate) fn awaits_owner(state: &State, account: &AccountName, path: &FilePath
         || awaits_staging(state, &at.owner, &path, file)
 }
 
+/// Whether a `copy` of the account's routes names the other account.
+pub(crate) fn gets_copies(state: &State, account: &AccountName, receiver: &str) -> bool {
+    let copies = all_routes_of(state, account).flat_map(|route| &route.steps).filter(|step| step.kind() == "copy");
+    copies.filter_map(Step::receiving_account).any(|to| to.name == receiver || to.name.contains('{'))
+}
+
 /// Whether a step has sent, published or moved the file to a destination. A copy or a call may be only a backup or an announcement.
 fn has_final_delivery(state: &State, account: &AccountName, file: TransferId) -> bool {
-    let gets_copies = |receiver: &str| {
-        let copies = all_routes_of(state, account).flat_map(|route| &route.steps).filter(|step| step.kind() == "copy");
-        copies.filter_map(Step::receiving_account).any(|to| to.name == receiver || to.name.contains('{'))
-    };
     state.gate.records_of(file).any(|(key, _)| match &key.recipient {
         Recipient::Site(_) => true,
-        Recipient::Account(receiver) => !gets_copies(receiver),
+        Recipient::Account(receiver) => !gets_copies(state, account, receiver),
         Recipient::Links | Recipient::Webhook(_) | Recipient::Program(_) | Recipient::SharedFolder(_) => false,
     })
 }

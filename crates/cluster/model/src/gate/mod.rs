@@ -111,8 +111,8 @@ pub use flights::left_out;
 pub(crate) use flights::{doubt_flights, end_calls, forget_places, note_arrivals, note_send_state};
 pub(crate) use late::{LateFacts, LateStanding};
 pub(crate) use later_runs::{
-    awaits_other_owner, awaits_owner, awaits_staging, has_gone_beyond_shares, is_awaited_at, note_stranded_upload,
-    routes_after_staging,
+    awaits_other_owner, awaits_owner, awaits_staging, gets_copies, has_gone_beyond_shares, is_awaited_at,
+    note_stranded_upload, routes_after_staging,
 };
 pub(crate) use lineage::{note_sources, trace_results};
 pub use lost_originals::LostOriginals;

@@ -9,7 +9,7 @@ use super::handovers::note_doubts;
 use super::plans::{LaterRuns, lack_of_route, present_transfers, with_staging};
 use super::recording::{is_recording, record};
 use super::shares::with_share;
-use super::stranded::{is_open, mark_stranded_selections};
+use super::stranded::{is_open, mark_if_missed, mark_stranded_selections};
 use crate::files::FileRecord;
 use crate::gate::Bar;
 use crate::ids::{BlobId, EventId, TransferId};
@@ -100,6 +100,9 @@ pub(crate) fn note_end(state: &mut State, event: &EventRecord, end: EventEnd, fa
         let facts = end_facts(state, event, &files, end, failure);
         mark_stranded_selections(state, event, &facts);
         record(state, facts);
+        if end == EventEnd::Completed && event.route.only_takes_old_files() {
+            files.iter().for_each(|file| mark_if_missed(state, *file, Some(event.id)));
+        }
         let has_left_part =
             |file: &TransferId| crate::gate::has_waiting_part(state, *file) && !state.gate.has_bar(*file);
         let unfinished: Vec<_> = files.iter().copied().filter(has_left_part).collect();
@@ -309,6 +312,8 @@ fn end_wait(state: &mut State, file: TransferId, contents: BlobId) {
     };
     if may_wait {
         end(state, vec![file], Affected::Waiting, ClosureKind::Deleted, DELETED);
+        mark_if_missed(state, file, None);
+        crate::outcomes::settle_soon(state, file);
     }
 }
 

@@ -1,5 +1,7 @@
 //! Brings facts into the rows of their transfers, wherever those are.
 
+use std::collections::BTreeSet;
+
 use super::addressee::Addressee;
 use super::fact::{Affected, ClosureKind, Decider, Fact, FactKind, Occasion, WorkPhase, bounded};
 use super::late_receipts::{NO_RUN, vouched_arrival};
@@ -361,6 +363,12 @@ impl Transfer {
         let reason = "the new cluster had already finished the run";
         let kind = FactKind::ended(Affected::Run(run), ClosureKind::Cancelled, reason, Vec::new());
         self.add_fact(&Fact { at_ms: self.last_fact_ms().unwrap_or(self.stored_ms), by: None, kind });
+    }
+
+    /// The runs that owe the file a delivery.
+    pub(crate) fn owing_runs(&self) -> BTreeSet<crate::EventId> {
+        let obligations = FileLedger::of(self.facts(), u64::MAX).obligations;
+        obligations.iter().filter(|one| one.is_open()).filter_map(Obligation::run).collect()
     }
 
     /// Ends the wait of a late row for its schedule, because the new site has lost the file.

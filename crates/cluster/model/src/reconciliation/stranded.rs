@@ -10,12 +10,12 @@ use super::ledger::FileLedger;
 use super::obligation::{Discharge, Obligation};
 use super::recording::{is_recording, record};
 use crate::files::FileRecord;
-use crate::ids::TransferId;
+use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::EventRecord;
 use crate::routes::passing_steps;
 use crate::state::State;
-use crate::transfers::{self, MarkChange, Transfer, Undelivered};
+use crate::transfers::{self, MarkChange, Transfer, TransferState, Undelivered};
 use crate::{gate, runs};
 
 /// Whether a destination is still owed the file, wherever its row is.
@@ -32,6 +32,31 @@ pub(crate) fn has_missed_run(state: &State, account: &AccountName, file: Transfe
     };
     let obligations = FileLedger::of(row.facts(), u64::MAX).obligations;
     obligations.iter().any(is_missed) && !obligations.iter().any(Obligation::is_open)
+}
+
+/// Marks a file that has missed its later run, and would otherwise read as processed. The deliveries of `clean_up` do not count.
+pub(crate) fn mark_if_missed(state: &mut State, file: TransferId, clean_up: Option<EventId>) {
+    let reads_as_processed = |row: &&Transfer| {
+        row.mark().is_none() && row.continued_by().is_none() && row.standing().state == TransferState::Processed
+    };
+    let Some(row) = state.transfer(file).filter(reads_as_processed) else { return };
+    if !has_missed_run(state, &row.account, file) || state.gate.follows_parts(file) {
+        return;
+    }
+
+    let ledger = FileLedger::of(row.facts(), u64::MAX);
+    let is_backup = |one: &Obligation<'_>| {
+        matches!(one.destination, Addressee::Account(receiver)
+            if state.gate.is_guarded(file) && gate::gets_copies(state, &row.account, receiver))
+    };
+    let is_aside = |one: &Obligation<'_>| is_backup(one) || (clean_up.is_some() && one.run() == clean_up);
+    if ledger.obligations.iter().any(|one| (one.is_delivered() || one.has_arrival) && !is_aside(one)) {
+        return;
+    }
+    let is_in_doubt = ledger.copies.iter().any(|copy| !copy.is_certain)
+        || (ledger.copies.is_empty() && gate::may_have_arrived(state, file));
+    let mark = if is_in_doubt { Undelivered::GoneInDoubt } else { Undelivered::Gone };
+    transfers::change_mark(state, file, MarkChange::Set(mark));
 }
 
 /// Marks the undelivered files that a completed schedule leaves where no other one finds them. `facts` are those of its end.
@@ -100,8 +125,11 @@ pub(crate) fn note_lost_places(state: &mut State, account: &AccountName, files: 
 
     let selected: BTreeSet<_> = runs::contents_selected_by_others(state, account).collect();
     let lost: Vec<_> = lost.into_iter().filter(|(blob, _)| !selected.contains(blob)).map(|(_, id)| id).collect();
-    lost.iter().for_each(|id| crate::outcomes::settle_soon(state, *id));
-    record(state, vec![(lost, FactKind::ended(Affected::Waiting, ClosureKind::Deleted, DELETED, Vec::new()))]);
+    record(state, vec![(lost.clone(), FactKind::ended(Affected::Waiting, ClosureKind::Deleted, DELETED, Vec::new()))]);
+    for file in lost {
+        mark_if_missed(state, file, None);
+        crate::outcomes::settle_soon(state, file);
+    }
 }
 
 /// Follows a sender that moves an open payment away from its schedule, and into a shared folder.

@@ -20,7 +20,7 @@ use crate::queue::EventState;
 use crate::state::State;
 use crate::step_report::{StepReport, StepResult};
 use crate::tracking::{self, TransferChange};
-use crate::transfers::{self, MarkChange, RESTORE_KIND, Transfer, TransferState, Undelivered};
+use crate::transfers::{self, RESTORE_KIND, Transfer};
 use crate::{
     BlobTaken, FileHeld, LateRunMissing, NameTaken, NoSuchBlob, TooManyFiles, expectations, reconciliation, runs,
 };
@@ -147,7 +147,8 @@ fn make_late_change(state: &mut State, origin: &LateOrigin, change: &LateChange)
         state.gate.note_late_quarantine(file);
     }
     if let LateKey::Transfer(file) = change.key {
-        mark_if_stranded(state, file);
+        // The old site's records may lack the reason why the file has gone.
+        reconciliation::mark_if_missed(state, file, None);
     }
     let count = |is_meant: fn(&LateEffect) -> bool| change.effects.iter().filter(|one| is_meant(one)).count() as u32;
     let record = LateRecord {
@@ -159,21 +160,6 @@ fn make_late_change(state: &mut State, origin: &LateOrigin, change: &LateChange)
     state.recovery.late.restored.insert(change.key, record);
     transfers::prune(state);
     Ok(())
-}
-
-/// Marks a file that the change has left with neither a delivery nor a run to wait for. The old site's records may lack the reason.
-fn mark_if_stranded(state: &mut State, file: TransferId) {
-    let is_stranded = state.transfers.get(&file).is_some_and(|row| {
-        row.mark().is_none()
-            && row.continued_by().is_none()
-            && row.standing().state == TransferState::Processed
-            && reconciliation::has_missed_run(state, &row.account, file)
-            && !reconciliation::has_delivery(state, file)
-            && transfers::deliveries_of(state, row).is_empty()
-    });
-    if is_stranded {
-        transfers::change_mark(state, file, MarkChange::Set(Undelivered::GoneInDoubt));
-    }
 }
 
 fn take_late_effect(state: &mut State, origin: &LateOrigin, effect: &LateEffect) -> Result<(), Rejection> {

@@ -135,6 +135,12 @@ impl Route {
         taking.flat_map(|course| course.others.into_iter().chain(course.present)).collect()
     }
 
+    /// Whether the route is a schedule in which each `select` waits for an age.
+    pub(crate) fn only_takes_old_files(&self) -> bool {
+        let mut selections = self.steps.iter().filter(|step| step.kind() == "select").peekable();
+        selections.peek().is_some() && selections.all(waits_for_age)
+    }
+
     fn selections_of(&self, place: &ExpectedPlace) -> impl Iterator<Item = usize> {
         (0..self.steps.len()).filter(|index| place.is_selected_by(&self.steps[*index]))
     }

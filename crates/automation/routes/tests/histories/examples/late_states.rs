@@ -215,3 +215,19 @@ fn an_upload_that_was_lost_at_the_old_site_and_renamed_here_becomes_readable_onl
     let rename = Action::Partner(PartnerAction::Move { file: 1, to: "in/b_7_x" });
     breaks_no_rule(Flow::SharedUploads, &[twin(1), SAVE, replace, Action::Work, RESTORE, rename, LATE_FILES]);
 }
+
+#[test]
+fn a_payment_that_was_handed_in_at_the_old_site_and_deleted_here_is_held() {
+    let checked = Upload { file: 1, sender: Sender::North, path: "check/a_7_x", contents: 1, way: Way::Direct };
+    let hand_in = Action::Partner(PartnerAction::Move { file: 1, to: PATH });
+    let delete = Action::Partner(PartnerAction::Delete(1));
+    let upload = Action::Partner(PartnerAction::Upload(checked));
+    breaks_no_rule(Flow::TwoSites, &[upload, Action::Work, SAVE, hand_in, PROMOTE, delete, LATE_FILES]);
+}
+
+#[test]
+fn a_file_that_only_the_new_site_has_selected_does_not_read_as_processed_once_it_is_overwritten() {
+    let run = Action::Operator(OperatorAction::RunSchedule(Sender::North));
+    let check = Action::WorkPartly { on: Target::Run(1), moves: 6 };
+    breaks_no_rule(Flow::Batch, &[run, SAVE, Action::Work, RESTORE, twin(1), check, Action::Work, LATE_FILES, twin(2)]);
+}

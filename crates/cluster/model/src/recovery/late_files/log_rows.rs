@@ -74,6 +74,10 @@ impl Planner<'_> {
                     row.set_mark(Some(Undelivered::GoneInDoubt));
                     row.end_wait_as_deleted(sites.promoted_ms());
                 }
+                for run in old_row.owing_runs().into_iter().filter(|run| self.has_ended_unlogged(old_row, *run)) {
+                    row.end_restart(run);
+                    row.set_mark(row.mark().cloned().or(Some(Undelivered::GoneInDoubt)));
+                }
                 row
             }
             None => return Ok(None),

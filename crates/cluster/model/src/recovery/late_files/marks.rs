@@ -4,7 +4,7 @@ use super::change::LateEffect;
 use super::plan::Planner;
 use super::runs::RunMerge;
 use crate::files::Receiver;
-use crate::ids::TransferId;
+use crate::ids::{EventId, TransferId};
 use crate::transfers::Undelivered::{ContinuedBy, Gone, GoneInDoubt, PublicationDropped, Replaced, ReplacedInDoubt};
 use crate::transfers::{NameScope, Transfer, TransferState};
 
@@ -35,6 +35,18 @@ impl Planner<'_> {
             && !sites.new.gate.has_records(*id)
             && sites.own_runs_of(*id).all(|run| run.file().is_some())
             && !self.has_way_out(*id)
+    }
+
+    /// Whether the new site has ended a run that both sites had, and none of its deliveries comes back. Its row has left the log there.
+    pub(super) fn has_ended_unlogged(&self, old_row: &Transfer, run: EventId) -> bool {
+        let sites = self.sites;
+        let is_of_run = |id: &EventId| sites.old.state.queue.events().get(id).is_some_and(|one| one.run_id() == run);
+        let returns =
+            |id: &EventId| is_of_run(id) && (sites.is_late_event(*id) || sites.new.queue.events().contains(id));
+        sites.accepts_all_changes()
+            && !sites.is_late_event(run)
+            && !sites.new.queue.events().contains(&run)
+            && !sites.old.runs.get(old_row.id).iter().any(returns)
     }
 
     /// Whether the old site has delivered the file after the reserve's last entry, and has nothing left to do.

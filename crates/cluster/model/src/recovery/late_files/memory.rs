@@ -10,6 +10,7 @@ use crate::gate::{LateFacts, LateStanding};
 use crate::ids::{EventId, TransferId};
 use crate::named::encode;
 use crate::names::AccountName;
+use crate::queue::FileSubject;
 use crate::routes::passing_steps;
 use crate::table::row_digest;
 
@@ -87,6 +88,24 @@ impl Sites<'_> {
         let is_in_doubt = only_checks && !self.old.is_complete && self.accepts_all_changes();
         let file = run.file().filter(|file| is_in_doubt && self.old.is_late(file.transfer));
         let standing = file.map(|file| Box::new(LateStanding::in_doubt(file.transfer, file.blob)));
+        standing.map(|one| effect_of(&LateFacts::Standing(one))).transpose()
+    }
+
+    /// Holds a payment that its sender has handed in at the old site, and has since deleted here.
+    pub(super) fn withdrawal(
+        &self,
+        merge: &RunMerge<'_>,
+        effects: &[LateEffect],
+    ) -> Result<Option<LateEffect>, Omission> {
+        let RunMerge::Take(run) = merge else { return Ok(None) };
+        let is_deleted_here = |file: &&FileSubject| {
+            !self.old.is_late(file.transfer)
+                && !self.new.has_live_contents(file.blob)
+                && !self.is_delivered_at_new(file.transfer)
+                && effects.iter().any(|one| matches!(one, LateEffect::Place(placed) if placed.file.blob == file.blob))
+        };
+        let file = run.file().filter(|_| run.route.has_guard() && self.accepts_all_changes()).filter(is_deleted_here);
+        let standing = file.map(|file| Box::new(LateStanding::withdrawn(file.transfer, file.blob)));
         standing.map(|one| effect_of(&LateFacts::Standing(one))).transpose()
     }
 

@@ -159,6 +159,7 @@ impl Planner<'_> {
             effects.extend(sites.standing_effect(id, &merges)?);
             for merge in &merges {
                 effects.extend(sites.selection_doubt(merge)?);
+                effects.extend(sites.withdrawal(merge, &effects)?);
             }
             let is_taken = |event: &&EventId| {
                 let has_no_file = sites.old.state.queue.events().get(event).is_some_and(|event| event.file().is_none());
