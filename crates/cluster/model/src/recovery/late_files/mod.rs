@@ -21,6 +21,7 @@
 //! | `lone_deliveries` | deliveries that are restored without their run |
 //! | `proof` | whether the old site's records show all its deliveries |
 //! | `receivers` | accounts that must not get late files |
+//! | `withdrawals` | access that only the old site has withdrawn |
 //! | `subjects` | the fate of each subject of the state |
 //! | `omission` | the reasons why an item is left out |
 //! | `change`, `tables` | the commands, and the rows that they leave |
@@ -51,6 +52,7 @@ mod subjects;
 mod tables;
 mod transfers;
 mod unscanned;
+mod withdrawals;
 
 pub use change::{LATE_CHANGES_MAX, LateChange, LateChanges, StageLateContents};
 pub(crate) use change::{LateEffect, LateRun, LateTransfer, PlacedFile, RunStart, digest_of_targets};

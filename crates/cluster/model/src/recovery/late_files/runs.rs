@@ -140,7 +140,10 @@ impl<'a> Sites<'a> {
                 || self.own_runs_of(id).next().is_some()
                 || (self.is_late_event(old.id) && self.is_delivered_at_new(id))
         };
-        if transfers_of_run(&self.old.state, old).into_iter().any(is_contested) || self.has_earlier_doubt(old) {
+        if transfers_of_run(&self.old.state, old).into_iter().any(is_contested)
+            || self.has_earlier_doubt(old)
+            || self.old.has_disabled(self.new, &old.account)
+        {
             progress.doubts = deliveries_from(old, progress.step);
         }
         progress
@@ -189,6 +192,12 @@ impl<'a> Sites<'a> {
                 .to_owned();
         }
         if !self.old.progress_of(old).doubts.contains(&step) {
+            if self.old.has_disabled(self.new, &old.account) {
+                return format!(
+                    "the old cluster has disabled the account {}, and may have stopped this delivery",
+                    old.account
+                );
+            }
             if self.has_earlier_doubt(old) {
                 return "the file or a twin may have been delivered before the old cluster's own recovery".to_owned();
             }

@@ -265,3 +265,26 @@ fn a_restored_backup_has_the_reserve_as_a_rival_for_the_late_files() {
     assert!(parting(&restored).may_have_rival(&sites.old));
     assert!(!parting(&restored).may_have_rival(&payments()));
 }
+
+#[test]
+fn an_account_that_the_old_site_has_disabled_is_named_and_its_restored_payment_waits() {
+    let mut sites = Sites::parting_at(payments(), &[]);
+    let withdrawals = |sites: &Sites| {
+        let mut report = recovery::report_after_late_files(&sites.new, 0);
+        sites.old_site().report_withdrawals(&sites.new, &mut report);
+        report.consequences.into_iter().find(|one| one.subject == "late-withdrawals").map(|one| one.text)
+    };
+    upload(&mut sites.old, "a", "pay", 1, 1);
+    assert_eq!(withdrawals(&sites), None);
+
+    let disable =
+        || Command::Partners(PutAccount(PutAccount { enabled: Some(false), ..PutAccount::new(name("a"), CREATED_MS) }));
+    apply(&mut sites.old, [disable()]);
+    sites.restore();
+    assert!(withdrawals(&sites).unwrap().ends_with("here: account a"));
+    let state = &sites.new.queue.events().get(&EventId(1)).unwrap().state;
+    assert!(matches!(state, EventState::OutcomeUnknown { reason, .. } if reason.contains("has disabled")), "{state:?}");
+
+    apply(&mut sites.new, [disable()]);
+    assert_eq!(withdrawals(&sites), None);
+}

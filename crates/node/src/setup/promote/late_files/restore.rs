@@ -142,6 +142,7 @@ fn uncounted_downloads(old: &OldSiteState, new: &State) -> Vec<String> {
 fn report_of(old: &OldSiteState, new: &State, unnoted_folders: usize) -> recovery::RecoveryReport {
     let mut report = recovery::report_after_late_files(new, flotilla_clock::now_ms());
     old.report_unmerged(&mut report);
+    old.report_withdrawals(new, &mut report);
     old.report_lone_deliveries(new, &mut report);
     report.add(
         recovery::Effect::Unprotected,
