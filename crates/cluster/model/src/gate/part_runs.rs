@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::later_runs::awaits_owner;
-use super::parts::{Fates, PartFate, is_awaited_by_owner, is_taken_in_parts, settle_parts};
+use super::parts::{Fates, PartFate, is_awaited_by_owner, is_part_before_guard, is_taken_in_parts, settle_parts};
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::{EventEnd, EventRecord};
@@ -38,8 +38,9 @@ pub(crate) fn note_passed_parts(state: &mut State, event: &EventRecord, files: &
     if event.file().is_some() || passing_steps(&event.route.steps).next().is_some() {
         return;
     }
-    let is_passed_on = |WorkFile { account, file }: &&WorkFile| {
-        is_taken_in_parts(state, file.transfer)
+    let is_passed_on = |one: &&WorkFile| {
+        let WorkFile { account, file } = one;
+        (is_taken_in_parts(state, file.transfer) || is_part_before_guard(state, one))
             && state.gate.fate_of(file.transfer, file.blob).is_none()
             && runs::is_in_folder(state, account, &file.path, file.blob)
             && is_awaited_by_owner(state, account, &file.path, file.transfer)

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::Gate;
-use super::later_runs::{has_gone_beyond_shares, is_awaited_at};
+use super::later_runs::{awaits_owner, has_gone_beyond_shares, is_awaited_at};
 use crate::files::FileRecord;
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
@@ -79,9 +79,16 @@ pub(super) fn has_parts(state: &State, file: TransferId) -> bool {
         && state.formats().has(Feature::BalancedDays)
 }
 
-/// Whether the file is a guarded archive that no run has delivered as a whole.
+/// Whether this is one of several parts that a later run is going to take to their first guard.
+pub(super) fn is_part_before_guard(state: &State, one: &WorkFile) -> bool {
+    let file = one.file.transfer;
+    state.gate.standings.get(&file).is_some_and(|row| !row.is_guarded && row.has_parts)
+        && awaits_owner(state, &one.account, &one.file.path, file)
+}
+
+/// Whether the file is an archive that has a guard or awaits one, and that no run has delivered as a whole.
 pub(super) fn is_taken_in_parts(state: &State, file: TransferId) -> bool {
-    state.gate.standings.get(&file).is_some_and(|row| row.is_guarded && row.has_parts)
+    state.gate.standings.get(&file).is_some_and(|row| (row.is_guarded || !row.parts.is_empty()) && row.has_parts)
         && state.formats().has(Feature::BalancedDays)
         && (state.gate.follows_parts(file) || !has_gone_beyond_shares(state, file))
 }
@@ -170,10 +177,13 @@ pub(super) fn settle_parts(state: &mut State, owner: &AccountName, file: Transfe
 /// Records the parts that the completed run of an upload leaves to later runs. Returns whether there are any.
 pub(super) fn note_parts(state: &mut State, event: &EventRecord, stranded: &BTreeSet<BlobId>) -> bool {
     let Some(file) = event.file().map(|own| own.transfer) else { return false };
-    if !has_parts(state, file) || passing_steps(&event.route.steps).next().is_some() {
+    if state.gate.is_in_one_piece(file) || passing_steps(&event.route.steps).next().is_some() {
         return false;
     }
     let files = state.runs.work_files(event);
+    if !has_parts(state, file) && !files.iter().any(|one| is_part_before_guard(state, one)) {
+        return false;
+    }
     let is_partly_sent = has_gone_beyond_shares(state, file);
     // A schedule may select a part as soon as it has passed its checks.
     let owners: BTreeSet<_> = files.iter().map(|one| state.owner_of(&one.account, one.file.path.as_str())).collect();

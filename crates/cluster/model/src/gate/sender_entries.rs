@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::later_runs::{awaits_owner, is_awaited_at};
+use super::later_runs::{awaits_other_owner, awaits_owner, is_awaited_at};
 use super::parts::is_in_run;
 use super::passage::Recipient;
 use super::portion::Portion;
@@ -125,7 +125,7 @@ impl<'a> SenderEntry<'a> {
         let is_readable = !starts_route
             && state.gate.has_passed_guard(file)
             && !is_withheld_from_others(state, self.file, None)
-            && !is_awaited_at(state, self.account, to, file);
+            && (awaits_other_owner(state, self.account, to, file) || !is_awaited_at(state, self.account, to, file));
         if !is_readable {
             return;
         }

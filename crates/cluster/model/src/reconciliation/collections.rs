@@ -3,7 +3,7 @@
 
 use super::addressee::Addressee;
 use super::endings::{kind_of_abandonment, remaining_names};
-use super::fact::{Affected, ClosureKind, FactKind, Handover};
+use super::fact::{Affected, ClosureKind, FactKind, Handover, PartNews};
 use super::ledger::FileLedger;
 use super::obligation::Obligation;
 use super::recording::{is_recording, record};
@@ -116,6 +116,11 @@ pub(super) fn note_collection(state: &mut State, event: &EventRecord, mut files:
             let first = shared_copy(event.id, event.route.steps.len() as u32, file, None);
             let handover = Handover { twin: repeated_twin(state, file), ..first };
             facts.push((vec![file], FactKind::Arrived(Box::new(handover))));
+            if state.gate.is_refused(file) && state.gate.follows_parts(file) {
+                let reason = "the shared folder's owner has delivered only a part of the file";
+                facts.push((vec![file], FactKind::Part(PartNews::Left)));
+                facts.push((vec![file], FactKind::ended(Affected::Waiting, ClosureKind::Rejected, reason, Vec::new())));
+            }
         } else if is_completed && !is_excluded && paths.is_empty() && is_unsettled {
             transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));
         } else {

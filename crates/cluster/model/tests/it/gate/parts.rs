@@ -361,3 +361,24 @@ fn an_archive_is_neither_closed_nor_answered_while_another_run_has_a_part() {
         assert!(answered(&mut state) == [Accepted] && !report(&state).has_open(), "{sender}");
     }
 }
+
+#[test]
+fn an_archive_waits_for_each_part_although_only_the_paying_schedule_has_a_guard() {
+    let mut state = cluster(vec![action(ActionKind::Decompress)]);
+    apply(&mut state, [schedule("out", guarded_with(send())), answer_route("a")]);
+    let id = arrives(&mut state, "all.zip", 1);
+    for (part, blob) in PARTS {
+        change(&mut state, id, result(&format!("out/{part}"), blob));
+    }
+    change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    ended(&mut state, id, WorkEnd::Done);
+
+    let id = run_with(&mut state, "out/x");
+    super::later_runs::guard(&mut state, id);
+    assert!(deliver(&mut state, id));
+    assert!(answered(&mut state).is_empty() && report(&state).has_open());
+
+    apply(&mut state, [remove("a", "out/x"), remove("a", "out/y")]);
+    assert!(is_skipped(&state));
+    assert_eq!(answered(&mut state), [Failed]);
+}

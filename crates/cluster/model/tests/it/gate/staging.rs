@@ -237,3 +237,20 @@ fn a_payment_that_a_schedule_pays_directly_is_not_owed_to_a_chain_beside_it() {
     assert!(deliver(&mut state, id));
     assert_eq!(reported(&state), DELIVERED);
 }
+
+#[test]
+fn a_payment_that_a_member_takes_from_its_schedule_to_the_owners_stays_in_its_report() {
+    let mut state = sharing(Vec::new());
+    let select = step(ActionKind::Select, r#""folder":"in""#);
+    let own = route("b", "file.scheduled.pay", vec![action(ActionKind::Schedule), select, send()]);
+    let checks = route("b", "file.received", vec![action(ActionKind::Guard)]);
+    apply(&mut state, [own, checks, schedule("out", vec![send()]), stored("b", "in/pay.xml", 1, 1)]);
+    let id = claimed(&mut state, 1, 1)[0];
+    guard(&mut state, id);
+    ended(&mut state, id, WorkEnd::Done);
+
+    apply(&mut state, [relocate("b", "in/pay.xml", "payments/pay.xml")]);
+    assert_eq!(reported(&state), [0, 2, 0, 0, 1, 1]);
+    pay(&mut state, "out/pay.xml");
+    assert_eq!(reported(&state), [0, 2, 1, 0, 1, 0]);
+}
