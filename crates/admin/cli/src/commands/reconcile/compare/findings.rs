@@ -8,6 +8,7 @@ use serde::Serialize;
 
 use super::list::{ListedRow, ReceiverList};
 use super::proof;
+use super::row_status::names_refusal;
 
 const UNNAMED_GENERATION: &str = "the number of this generation is not on record, so the list may have it under another name: compare by id or checksum";
 
@@ -59,6 +60,7 @@ pub(super) enum ListFindingKind {
     CountsDiffer,
     OnlyInFlotilla,
     OnlyAtReceiver,
+    RefusedByReceiver,
     NotComparable,
     UnknownNotListed,
     UnknownNotProven,
@@ -133,7 +135,11 @@ fn findings<'a>(files: &'a [DeliveredFile], list: &'a ReceiverList<'a>) -> Vec<L
     let mut findings = Vec::new();
     for (entry, files) in by_entry {
         let rows = list.entries.get(&entry).map(Vec::as_slice).unwrap_or_default();
-        let Some(mut kind) = ListFindingKind::of(&entry, &files, rows.len()) else { continue };
+        let is_refused = || rows.iter().any(|row| names_refusal(row, list.column.index));
+        let kind = ListFindingKind::of(&entry, &files, rows.len());
+        let Some(mut kind) = kind.or_else(|| is_refused().then_some(ListFindingKind::RefusedByReceiver)) else {
+            continue;
+        };
         // A file that seems to be missing invites a second delivery.
         let is_unnamed = list.column.key == DeliveredFile::NAME && rows.is_empty() && is_relative_generation(&entry);
         if is_unnamed && kind == ListFindingKind::OnlyInFlotilla {

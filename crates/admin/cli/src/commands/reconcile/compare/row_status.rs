@@ -9,6 +9,9 @@ use super::list::{ListedRow, ReceiverList};
 /// The first words of a refusal. They count even if the row of a confirmed delivery has them.
 const DENIALS: &str = "no not false missing failed error rejected rjct refused denied declined invalid nok nak nack ko \
                        incomplete expected nein nicht fehlt fehler abgelehnt non";
+/// The denials that no column explains otherwise, as "Duplicate" explains `no`.
+const REFUSALS: &str =
+    "missing failed rejected rjct refused denied declined invalid nok nack fehlt abgelehnt rejeté refusé";
 const CONFIRMATIONS: &str = "ok yes true ack received accepted arrived complete completed processed booked success \
                              successful successfully done accp acsc acsp actc rcvd ja empfangen erhalten eingegangen \
                              angenommen verarbeitet oui reçu accepté traité";
@@ -78,6 +81,15 @@ impl<'a> RowJudge<'a> {
             || has(CONFIRMATIONS, &word)
             || self.of_arrivals.contains(&(column, word))
     }
+}
+
+/// Whether a cell other than the `compared` one says that the receiver has not accepted the file. A name such as `failed.xml` does not.
+pub(super) fn names_refusal(row: &ListedRow, compared: usize) -> bool {
+    let mut others = row.cells.iter().enumerate().filter(|(index, _)| *index != compared);
+    others.any(|(_, cell)| {
+        let first = cell.split([' ', ':', ',']).find(|word| !word.is_empty());
+        first.is_some_and(|word| has(REFUSALS, &word.to_lowercase()))
+    })
 }
 
 fn has(list: &str, word: &str) -> bool {

@@ -219,3 +219,15 @@ fn a_generation_without_its_number_is_not_reported_as_missing() {
     let open = compare(&[unknown(1, "'PAY.IN(+1)'", "M1")], list).unwrap();
     assert!(open["findings"][1]["reason"].as_str().unwrap().contains("generation"), "{open}");
 }
+
+#[test]
+fn a_delivered_file_that_the_list_calls_rejected_is_a_difference() {
+    let files = [file(1, "a.xml", "1"), file(2, "b.xml", "2")];
+    for (status, expected) in
+        [("REJECTED: bad IBAN", vec!["refused-by-receiver"]), ("no", Vec::new()), ("failed-payments.xml", Vec::new())]
+    {
+        let result = compare(&files, format!("File;Note\na.xml;booked\nb.xml;{status}\n")).unwrap();
+        assert_eq!(kinds(&result), expected, "{status}");
+        assert_eq!(result["verdict"] == "equal", expected.is_empty());
+    }
+}

@@ -58,6 +58,9 @@ fn heading(kind: ListFindingKind) -> &'static str {
         ListFindingKind::CountsDiffer => "The counts differ:",
         ListFindingKind::OnlyInFlotilla => "Only in Flotilla (check that the list covers the whole period):",
         ListFindingKind::OnlyAtReceiver => "Only at the receiver (check the day and the sender):",
+        ListFindingKind::RefusedByReceiver => {
+            "Delivered, but the list says that it is refused or missing (ask the receiver):"
+        }
         ListFindingKind::NotComparable => "Not compared, because a name, value or cell is missing (try another --by):",
         ListFindingKind::UnknownNotListed => {
             "Outcome unknown, and not listed (the file may still have arrived: ask the receiver before you send it again):"
