@@ -12,7 +12,9 @@ use crate::Admin;
 use flotilla_api::nodes::{NodeAnswer, NodeRequest};
 
 const ASK_EVERY: Duration = Duration::from_secs(3);
-/// How long the first page request waits for the statuses.
+/// Older statuses could show a problem that has long ended.
+const USABLE_FOR: Duration = Duration::from_secs(6);
+/// How long a page waits for the statuses, if it has no usable ones.
 const FIRST_PATIENCE: Duration = Duration::from_secs(1);
 /// How long a live page waits for each node. A frozen node must not delay the page by a second.
 const LIVE_PATIENCE: Duration = Duration::from_millis(800);
@@ -43,7 +45,7 @@ pub async fn all(admin: &Admin) -> Vec<NodeStatus> {
     };
     if let Some(before) = before {
         let asking = actix_web::rt::spawn(ask(admin.clone()));
-        if before.is_none() {
+        if before.is_none_or(|asked| now.duration_since(asked) > USABLE_FOR) {
             // After a timeout, the page is rendered without the missing statuses.
             let _ = timeout(FIRST_PATIENCE, asking).await;
         }

@@ -57,7 +57,7 @@ async fn all_pages(client: &Client, account: Option<String>) -> Result<(Vec<Conn
         }
     }
     for name in &silent_nodes {
-        remark(&format!("the node {name} did not answer, so its connections are missing"));
+        remark(&format!("{name} did not answer, so its connections are missing"));
     }
     Ok((rows, silent_nodes))
 }

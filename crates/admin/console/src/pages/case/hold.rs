@@ -7,7 +7,7 @@ use flotilla_model::{ChangeKind, State, Transfer, TransferId, TransferState, del
 
 use super::question::{CaseAnswer, WorkKind};
 
-const REPETITION: &str = " A receiver that has a copy may process both, or lose a later version.";
+const REPETITION: &str = " A receiver that has a copy gets a second one, so it may pay twice, or lose a later version.";
 
 #[derive(Default)]
 pub(super) struct HoldFacts {
