@@ -53,7 +53,9 @@ impl Split<'_> {
         let units = number.split('.').next().unwrap_or_default();
         let start = self.fields[..column].iter().rfind(|field| !has_digits(field, 3..=3));
         let last_word = start.and_then(|text| text.rsplit_once([' ', '$', '€', '£'])).map(|(_, word)| word);
-        is_listed || (self.delimiter == b',' && has_digits(units, 1..=3) && last_word.is_some_and(is_whole_number))
+        let are_decimals = has_digits(number, 1..=2) && last_word.is_some_and(is_whole_number);
+        let is_group = has_digits(units, 3..=3) && last_word.is_some_and(|word| has_digits(word, 1..=3));
+        is_listed || (self.delimiter == b',' && (are_decimals || is_group))
     }
 
     /// Whether the last field opens a quote, and so continues on the next line.
@@ -116,7 +118,7 @@ fn resemblance_of(row: &Row, source: &RowSource) -> Option<Resemblance> {
         // The other side of a statement, as in `Smith, John;300,00;`.
         let is_own_decimals = !is_one_cell
             && split.delimiter == b','
-            && texts.iter().any(|text| is_figure(text) && text.ends_with(&format!(",{number}")));
+            && texts.iter().any(|text| is_figure(text) && text.contains(&format!(",{number}")));
         let is_note = split.is_prose_at(column) && !has_required_text;
         (!is_own_decimals).then_some(if is_note { Resemblance::Note } else { Resemblance::Entry })
     };

@@ -225,6 +225,7 @@ fn a_row_that_another_delimiter_would_bring_into_a_sum_fails() {
         ("comma", "a=sum(c[c!=])", "a;b;c;d\n4.1.;Ann;10,50;\n4.1.,\"Meier\nBasel\",9000.00\n"),
         ("comma", "a=sum(c[c!=])", "a;b;c;d\n4.1.;Ann;10,50;\n\tBob\t9000,00;;;\n"),
         ("comma", "a=sum(b[b!=])", "a;b;c\n4.1.;10,50;\n04.01.2027,125.50,;;\n"),
+        ("comma", "a=sum(c[c!=])", "a;b;c;d\n4.1.;Ann;10,50;\n4.1.,Rechnung 4711,950.00,;;\n"),
         ("comma", "a=count([b!=])", "a;b;c\nAnn;10,50;\nBob,1250,;;\n"),
         ("comma", "a=count([1=D])", "D;Ann;10,50\nD,Bob,1250;;\n"),
         ("", "a=sum(2[3=EUR])", "Ann,10.50,EUR\n\"Bob,1250.50,EUR\",,\n"),
@@ -257,6 +258,7 @@ fn a_row_with_another_delimiter_that_does_not_fail_the_file_is_named() {
 #[test]
 fn quotes_semicolons_and_second_currencies_are_no_signs_of_a_shift() {
     check(CSV, "", "a=sum(a[2=S])", "\"a\";\" \"\n\"4\";\"S\"\n\"3\";\"H\"\n", "4");
+    check(CSV, "", "a=sum(c[c!=])", "a;b;c\nSmith, John;1,200,300.00;\nAnn;;4\n", "4");
     check(CSV, "", "a=sum(b)", "a;b;c\nrent;-500;734.56\n", "-500");
     check(CSV, "", "a=sum(b)", "a,b,c\nrent,\"-500\",\"734.56\"\n", "-500");
     check(CSV, "", "a=sum(b)", "a,b,c\nrent,500,978\nfuel,20.5,840\n", "520.5");

@@ -53,6 +53,11 @@ impl<'a> LaterRuns<'a> {
         self.0.is_empty()
     }
 
+    /// Whether a route that is no clean-up has this destination.
+    pub(super) fn delivers_promptly(&self, destination: &Addressee) -> bool {
+        self.0.iter().any(|(route, destinations)| destinations.contains(destination) && !route.only_takes_old_files())
+    }
+
     /// The destinations of a file that has these names.
     pub(super) fn awaiting(&self, paths: &[FilePath]) -> Vec<Addressee> {
         let taking = self.0.iter().filter(|(route, _)| paths.iter().any(|path| route.takes(path)));

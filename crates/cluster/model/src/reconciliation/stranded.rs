@@ -8,6 +8,7 @@ use super::fact::{Affected, ClosureKind, FactKind};
 use super::has_delivery;
 use super::ledger::FileLedger;
 use super::obligation::{Discharge, Obligation};
+use super::plans::LaterRuns;
 use super::recording::{is_recording, record};
 use crate::files::FileRecord;
 use crate::ids::{EventId, TransferId};
@@ -23,13 +24,13 @@ pub(crate) fn is_open(state: &State, file: TransferId) -> bool {
     state.transfer(file).map_or_else(|| state.history.open_transfers().contains(&file), Transfer::is_owed)
 }
 
+fn is_missed(one: &Obligation<'_>) -> bool {
+    one.work.is_none() && matches!(one.end, Some((_, Discharge::Ended(ClosureKind::Deleted | ClosureKind::Skipped, _))))
+}
+
 /// Whether the account's file has missed a later run, and waits for no other.
 pub(crate) fn has_missed_run(state: &State, account: &AccountName, file: TransferId) -> bool {
     let Some(row) = state.transfer(file).filter(|row| row.account == *account) else { return false };
-    let is_missed = |one: &Obligation<'_>| {
-        one.work.is_none()
-            && matches!(one.end, Some((_, Discharge::Ended(ClosureKind::Deleted | ClosureKind::Skipped, _))))
-    };
     let obligations = FileLedger::of(row.facts(), u64::MAX).obligations;
     obligations.iter().any(is_missed) && !obligations.iter().any(Obligation::is_open)
 }
@@ -45,13 +46,17 @@ pub(crate) fn mark_if_missed(state: &mut State, file: TransferId, clean_up: Opti
     }
 
     let ledger = FileLedger::of(row.facts(), u64::MAX);
-    let is_backup = |one: &Obligation<'_>| {
-        matches!(one.destination, Addressee::Account(receiver)
-            if state.gate.is_guarded(file) && gate::gets_copies(state, &row.account, receiver))
-    };
+    let is_backup = |one: &Obligation<'_>| matches!(one.destination, Addressee::Account(receiver) if gate::gets_copies(state, &row.account, receiver));
     let is_aside = |one: &Obligation<'_>| is_backup(one) || (clean_up.is_some() && one.run() == clean_up);
-    if ledger.obligations.iter().any(|one| (one.is_delivered() || one.has_arrival) && !is_aside(one)) {
-        return;
+    let mut delivered = ledger.obligations.iter().filter(|one| one.is_delivered() || one.has_arrival).peekable();
+    if delivered.peek().is_some() {
+        // Any delivery may have been the payment, if the file has only missed its archive.
+        let later = LaterRuns::of(state, &row.account);
+        let has_missed_payment = state.gate.is_guarded(file)
+            && ledger.obligations.iter().any(|one| is_missed(one) && later.delivers_promptly(one.destination));
+        if !has_missed_payment || !delivered.all(is_aside) {
+            return;
+        }
     }
     let is_in_doubt = ledger.copies.iter().any(|copy| !copy.is_certain)
         || (ledger.copies.is_empty() && gate::may_have_arrived(state, file));
@@ -129,6 +134,26 @@ pub(crate) fn note_lost_places(state: &mut State, account: &AccountName, files: 
     for file in lost {
         mark_if_missed(state, file, None);
         crate::outcomes::settle_soon(state, file);
+    }
+}
+
+/// Ends the wait of a file if a restore of late files has removed the name that its schedule needs, and has left only a spare copy.
+pub(crate) fn note_removed_name(state: &mut State, account: &AccountName, path: &FilePath, file: TransferId) {
+    let Some(row) = state.transfer(file).filter(|row| row.account == *account && is_recording(state)) else { return };
+    let is_place = |other: &FilePath| {
+        state.file(account, other).is_some_and(|entry| state.gate.is_contained_in(file, entry))
+            && gate::is_awaited_at(state, account, other, file)
+    };
+    let is_lost = gate::is_awaited_at(state, account, path, file)
+        && state.gate.is_in_one_piece(file)
+        && row.owing_runs().is_empty()
+        && !known_paths(row).any(is_place)
+        && state.queue.events_of_contents(row.blob).next().is_none();
+    if is_lost && !has_delivery(state, file) {
+        record(
+            state,
+            vec![(vec![file], FactKind::ended(Affected::Waiting, ClosureKind::Deleted, DELETED, Vec::new()))],
+        );
     }
 }
 

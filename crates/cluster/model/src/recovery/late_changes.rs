@@ -147,6 +147,11 @@ fn make_late_change(state: &mut State, origin: &LateOrigin, change: &LateChange)
         state.gate.note_late_quarantine(file);
     }
     if let LateKey::Transfer(file) = change.key {
+        for effect in &change.effects {
+            if let LateEffect::Remove { account, path, .. } = effect {
+                reconciliation::note_removed_name(state, account, path, file);
+            }
+        }
         // The old site's records may lack the reason why the file has gone.
         reconciliation::mark_if_missed(state, file, None);
     }

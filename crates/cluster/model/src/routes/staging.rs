@@ -60,12 +60,17 @@ impl ExpectedPlace {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct FilePast {
     pub(crate) is_guarded: bool,
-    /// A copy or a call may have been the file's real delivery. A schedule that waits for an age then only cleans up.
+    /// A copy or a call may have been the file's real delivery. A schedule that waits for days then only cleans up.
     pub(crate) has_left: bool,
 }
 
-fn waits_for_age(select: &Step) -> bool {
-    matches!(select, Step::Action { settings, .. } if Reach::of(settings).older_than.is_some())
+/// Whether `older_than` is given in days, weeks, months or years.
+fn waits_for_days(select: &Step) -> bool {
+    let Step::Action { settings, .. } = select else { return false };
+    let age = Reach::of(settings).older_than;
+    let mut units =
+        age.iter().filter_map(|age| age.as_str()).flat_map(|age| age.split(|one: char| !one.is_alphabetic()));
+    units.any(|unit| ["d", "w", "mo", "y"].iter().any(|long| unit.starts_with(long)))
 }
 
 /// One way in which the conditions of a run may lead a selected file.
@@ -135,10 +140,10 @@ impl Route {
         taking.flat_map(|course| course.others.into_iter().chain(course.present)).collect()
     }
 
-    /// Whether the route is a schedule in which each `select` waits for an age.
+    /// Whether the route is a schedule in which each `select` waits for days. A paying one may wait for minutes or hours.
     pub(crate) fn only_takes_old_files(&self) -> bool {
         let mut selections = self.steps.iter().filter(|step| step.kind() == "select").peekable();
-        selections.peek().is_some() && selections.all(waits_for_age)
+        selections.peek().is_some() && selections.all(waits_for_days)
     }
 
     fn selections_of(&self, place: &ExpectedPlace) -> impl Iterator<Item = usize> {
@@ -147,7 +152,7 @@ impl Route {
 
     /// The places where this route prepares a file, each with the file's past by then.
     fn prepared_places(&self, state: &State, place: &ExpectedPlace, past: FilePast) -> Vec<(ExpectedPlace, FilePast)> {
-        let cleans_up = |index: usize| past.has_left && waits_for_age(&self.steps[index]);
+        let cleans_up = |index: usize| past.has_left && waits_for_days(&self.steps[index]);
         let preparing =
             self.selections_of(place).filter(|index| !self.delivers_after(state, *index) && !cleans_up(*index));
         let places = preparing.flat_map(|index| self.places_after(index, place));

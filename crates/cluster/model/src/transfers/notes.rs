@@ -82,6 +82,9 @@ pub(crate) fn work_on_notes(state: &mut State, mut notes: Vec<AddressedNote>, it
         let (transfers, note) = notes.last_mut()?;
         if let Some(transfer) = transfers.pop() {
             take_note(state, transfer, note);
+            if matches!(note, TransferNote::Fact(fact) if fact.ends_wait()) {
+                crate::reconciliation::mark_if_missed(state, transfer, None);
+            }
             *items = items.saturating_sub(4);
         }
         notes.pop_if(|(transfers, _)| transfers.is_empty());

@@ -231,3 +231,10 @@ fn a_file_that_only_the_new_site_has_selected_does_not_read_as_processed_once_it
     let check = Action::WorkPartly { on: Target::Run(1), moves: 6 };
     breaks_no_rule(Flow::Batch, &[run, SAVE, Action::Work, RESTORE, twin(1), check, Action::Work, LATE_FILES, twin(2)]);
 }
+
+#[test]
+fn a_spare_copy_does_not_keep_a_file_waiting_that_was_deleted_at_the_old_site() {
+    let delete = Action::Partner(PartnerAction::Delete(1));
+    let copy = Action::Partner(PartnerAction::Copy { file: 1, to: "check/a_7_x" });
+    breaks_no_rule(Flow::Batch, &[twin(1), Action::Work, SAVE, delete, RESTORE, copy, LATE_FILES]);
+}

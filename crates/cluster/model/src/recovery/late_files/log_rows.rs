@@ -76,7 +76,11 @@ impl Planner<'_> {
                 }
                 for run in old_row.owing_runs().into_iter().filter(|run| self.has_ended_unlogged(old_row, *run)) {
                     row.end_restart(run);
-                    row.set_mark(row.mark().cloned().or(Some(Undelivered::GoneInDoubt)));
+                    let event = old.queue.events().get(&run);
+                    if row.mark().is_none() && !event.is_some_and(|event| sites.new.gate.proves_success(row.id, event))
+                    {
+                        row.set_mark(Some(Undelivered::GoneInDoubt));
+                    }
                 }
                 row
             }

@@ -44,6 +44,7 @@ impl Planner<'_> {
         let returns =
             |id: &EventId| is_of_run(id) && (sites.is_late_event(*id) || sites.new.queue.events().contains(id));
         sites.accepts_all_changes()
+            && !sites.old.is_late(old_row.id)
             && !sites.is_late_event(run)
             && !sites.new.queue.events().contains(&run)
             && !sites.old.runs.get(old_row.id).iter().any(returns)

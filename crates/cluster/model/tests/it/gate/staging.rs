@@ -27,7 +27,7 @@ fn paying(folder: &str) -> Command {
 }
 
 fn moving_old_files() -> Command {
-    let select = step(ActionKind::Select, r#""folder":"in","older_than":"10m""#);
+    let select = step(ActionKind::Select, r#""folder":"in","older_than":"30d""#);
     route("a", "file.scheduled.s", vec![action(ActionKind::Schedule), select, moving()])
 }
 
@@ -253,4 +253,29 @@ fn a_payment_that_a_member_takes_from_its_schedule_to_the_owners_stays_in_its_re
     assert_eq!(reported(&state), [0, 2, 0, 0, 1, 1]);
     pay(&mut state, "out/pay.xml");
     assert_eq!(reported(&state), [0, 2, 1, 0, 1, 0]);
+}
+
+#[test]
+fn a_file_reads_as_skipped_only_if_it_has_missed_its_payment_and_not_its_archive() {
+    let sending = |kind: &str, age: &str, site: &str| {
+        let select = step(ActionKind::Select, &format!(r#""folder":"in"{age}"#));
+        route(
+            "a",
+            kind,
+            vec![action(ActionKind::Schedule), select, step(ActionKind::Send, &format!(r#""site":"{site}""#))],
+        )
+    };
+    for (age, has_missed_payment) in [("", true), (r#","older_than":"5min""#, true), (r#","older_than":"30d""#, false)]
+    {
+        let mut state = cluster(guarded_with(step(ActionKind::Copy, r#""account":"b""#)));
+        apply(&mut state, [sending("file.scheduled.s", age, "site")]);
+        let id = arrives(&mut state, "in/pay.xml", 1);
+        guard(&mut state, id);
+        let copy = RunChange::Place { account: Some(name("b")), paths: vec![path("x")], moves: false, replaces: false };
+        change(&mut state, id, copy);
+        ended(&mut state, id, WorkEnd::Done);
+
+        apply(&mut state, [remove("a", "in/pay.xml")]);
+        assert_eq!(is_skipped(&state), has_missed_payment, "{age}");
+    }
 }
