@@ -14,7 +14,7 @@ use crate::{ReadError, ReadPosition, ReadProblem};
 /// What a row looks like if another delimiter splits it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Resemblance {
-    /// The number belongs to a text, as in `January 4, 2027` or `Saldo 1.234,56`.
+    /// The number may belong to a text, as in `January 4, 2027` or `Saldo 1.234,56`, or its column is unclear.
     Note,
     Entry,
 }
@@ -125,6 +125,18 @@ fn resemblance_of(row: &Row, source: &RowSource) -> Option<Resemblance> {
     other_splits(&line, own).filter_map(judge).max()
 }
 
+/// Whether the row has no number of its own, but begins with fields of another delimiter. A second saving may have moved its quotes.
+fn is_garbled(row: &Row, source: &RowSource) -> bool {
+    let texts = texts_of(row);
+    let Some(first) = texts.first().filter(|_| !texts.iter().any(|text| is_figure(text))) else { return false };
+    let has_amount_at = |delimiter: char| {
+        let fields: Vec<_> = texts.iter().flat_map(|text| text.split(delimiter)).collect();
+        fields.len() > texts.len() + 1 && fields.iter().skip(1).any(|field| is_figure(bare(field)))
+    };
+    !meets_tests(&texts, source)
+        && DELIMITERS.iter().copied().map(char::from).any(|other| first.contains(other) && has_amount_at(other))
+}
+
 /// Whether the entry's amount is only the decimals of one that another delimiter would show, as in `Bob;1250,50`.
 fn is_rest_of_amount(row: &Row, texts: &[Cow<'_, str>], column: usize) -> bool {
     let Some(before) = column.checked_sub(1).filter(|before| may_be_cut(row, *before)) else { return false };
@@ -150,7 +162,7 @@ impl DelimiterSearch {
         if source.tests().next().is_none() {
             return;
         }
-        let first = match resemblance_of(row, source) {
+        let first = match resemblance_of(row, source).or_else(|| is_garbled(row, source).then_some(Resemblance::Note)) {
             Some(Resemblance::Entry) => &mut self.first_entry,
             Some(Resemblance::Note) => &mut self.first_note,
             None => return,
@@ -160,7 +172,7 @@ impl DelimiterSearch {
 
     pub(crate) fn finish(&self, wanted: &Wanted, remarks: &mut RowRemarks) -> Result<(), ReadError> {
         if let Some(position) = self.first_entry.filter(|_| !wanted.takes_all_rows && !remarks.is_lenient) {
-            return Err(ReadError::File { position, problem: ReadProblem::OtherDelimiter });
+            return Err(ReadError::File { position, problem: ReadProblem::EntryWithOtherDelimiter });
         }
         if let Some(position) = self.first_entry.or(self.first_note) {
             remarks.add(RowRemark::PossibleOtherDelimiter, position);
