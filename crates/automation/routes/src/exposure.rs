@@ -1,13 +1,32 @@
 //! Finds routes that leave a file where a login could download it by mistake.
 
-use flotilla_model::{AccountName, FolderDirection, Login, State, Step};
+use flotilla_model::routes::with_wildcards;
+use flotilla_model::{AccountName, FilePath, FolderDirection, Login, State, Step};
 
 use crate::afterwards::afterwards_of;
 use crate::{ReconcileStep, StepChange};
 
 /// A warning about the first such account.
 pub fn exposure_warning(state: &State, steps: &[Step], accounts: &[AccountName]) -> Option<String> {
-    readable_report(state, steps, accounts).or_else(|| unconverted_original(state, steps, accounts))
+    readable_report(state, steps, accounts)
+        .or_else(|| unconverted_original(state, steps, accounts))
+        .or_else(|| two_forms_in_share(state, steps, accounts))
+}
+
+/// The gate counts an original and the results that `afterwards` keeps as one delivery.
+fn two_forms_in_share(state: &State, steps: &[Step], accounts: &[AccountName]) -> Option<String> {
+    let (position, afterwards) =
+        afterwards_of(steps).filter(|(_, one)| one.keeps_results() && !one.deletes_original())?;
+    let changes_form =
+        |step: &Step| matches!(step.kind(), "compress" | "decompress" | "encrypt" | "decrypt" | "convert");
+    steps[..position].iter().find(|step| changes_form(step))?;
+    let folder = afterwards.folder?;
+    let path = FilePath::parse(&format!("{}/file", with_wildcards(&folder).trim_matches('/'))).ok()?;
+    accounts.iter().find(|account| state.is_shared_path(account, &path))?;
+    Some(format!(
+        "afterwards puts both the original and its results into the shared folder {folder}, so its readers can take a payment twice: \
+         add original=delete"
+    ))
 }
 
 fn readable_report(state: &State, steps: &[Step], accounts: &[AccountName]) -> Option<String> {
@@ -33,9 +52,40 @@ fn unconverted_original(state: &State, steps: &[Step], accounts: &[AccountName])
 
 #[cfg(test)]
 mod tests {
+    use flotilla_model::{PartnerCommand, PutPartnerGroup, Right, SharedFolder, StoredSetting};
+
     use super::*;
     use crate::afterwards::tests::steps;
     use crate::receivers::tests::customers;
+
+    #[test]
+    fn an_original_that_enters_a_share_with_its_results_gets_a_warning() {
+        let mut state = crate::test_states::with_accounts(1);
+        let owner = crate::test_states::account(0);
+        let share = SharedFolder {
+            name: FilePath::parse("payments").unwrap(),
+            owner: owner.clone(),
+            folder: FilePath::parse("out").unwrap(),
+            rights: vec![Right::Read],
+        };
+        let group = PutPartnerGroup {
+            name: AccountName::parse("readers").unwrap(),
+            settings: vec![StoredSetting::SharedFolders(vec![share])],
+            quota_bytes: None,
+            quota_files: None,
+            expected_version: None,
+            now_ms: state.clock_ms(),
+        };
+        state.apply(&PartnerCommand::PutPartnerGroup(group).into()).unwrap();
+        for (last, warns) in [
+            ("results=keep folder=out", true),
+            ("results=keep folder=out original=delete", false),
+            ("results=keep folder=done", false),
+        ] {
+            let steps = steps(&format!("guard same=contents; decompress; afterwards {last}"));
+            assert_eq!(exposure_warning(&state, &steps, std::slice::from_ref(&owner)).is_some(), warns, "{last}");
+        }
+    }
 
     #[test]
     fn a_report_for_operators_gets_a_warning_if_a_login_can_read_it() {

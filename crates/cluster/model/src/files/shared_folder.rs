@@ -89,6 +89,11 @@ impl State {
         }
     }
 
+    /// Whether another account could read a file that `account` puts at this path.
+    pub fn is_shared_path(&self, account: &AccountName, path: &FilePath) -> bool {
+        self.share_around(account, path).is_some()
+    }
+
     /// The innermost shared folder through which another account could read a file that `account` puts at this path.
     pub(crate) fn share_around(&self, account: &AccountName, path: &FilePath) -> Option<OwnedPath<'static>> {
         let at = self.place(account, path.as_str());

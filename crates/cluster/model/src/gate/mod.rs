@@ -122,7 +122,7 @@ pub(crate) use lost_periods::{
 pub(crate) use old_fetches::{may_repeat_old_fetch, note_old_fetch, note_uncertain_download};
 pub(crate) use other_runs::{files_in_other_runs, files_with_part_in_other_runs};
 pub(crate) use packed::{packed_records, with_packed};
-pub(crate) use part_copies::digest_of_part;
+pub(crate) use part_copies::{digest_of_part, files_with_unsent_part, has_equal_parts};
 pub(crate) use part_runs::{follow_parts, note_passed_parts};
 pub(crate) use parts::{has_waiting_part, mark_for_parts, note_selected_parts};
 pub(crate) use places::note_places;

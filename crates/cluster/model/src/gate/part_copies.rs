@@ -9,6 +9,8 @@ use super::passage::{Passage, Recipient};
 use super::portion::Portion;
 use super::{Gate, short_digest_of};
 use crate::ids::{BlobId, TransferId};
+use crate::queue::EventRecord;
+use crate::runs::WorkFile;
 use crate::state::State;
 
 /// The recorded deliveries in one range of portions.
@@ -205,4 +207,30 @@ pub(super) fn digest_of_portions(portions: &[Portion]) -> u64 {
 pub(crate) fn digest_of_part(state: &State, file: TransferId, contents: BlobId) -> Option<u64> {
     let portions = state.gate.traced_portions(file, contents).filter(|_| state.gate.is_guarded(file))?;
     (!portions.iter().any(Portion::is_whole)).then(|| digest_of_portions(portions))
+}
+
+/// Whether two of these parts of a guarded file stand for the same payment.
+pub(crate) fn has_equal_parts(state: &State, file: TransferId, parts: &[WorkFile]) -> bool {
+    let gate = &state.gate;
+    let portions = parts.iter().filter_map(|one| gate.traced_portions(file, one.file.blob)).flatten();
+    gate.is_guarded(file) && Portion::have_overlap(portions)
+}
+
+/// The files of which the event has a part that has gone no further than a shared folder.
+pub(crate) fn files_with_unsent_part(state: &State, event: &EventRecord) -> BTreeSet<TransferId> {
+    let gate = &state.gate;
+    let mut sent: BTreeMap<TransferId, BTreeSet<Portion>> = BTreeMap::new();
+    let mut found = BTreeSet::new();
+    for WorkFile { file, .. } in state.runs.work_files(event).iter().filter(|one| gate.follows_parts(one.file.transfer))
+    {
+        let keys = gate.records_of(file.transfer).map(|(key, _)| key);
+        let beyond_shares = keys.filter(|key| !matches!(key.recipient, Recipient::SharedFolder(_)));
+        let recorded = || beyond_shares.map(|key| key.portion.clone()).collect();
+        let sent = sent.entry(file.transfer).or_insert_with(recorded);
+        let mut ranges = gate.portions_of(file.transfer, file.blob).iter().flat_map(Portion::overlaps);
+        if ranges.all(|range| sent.range(range).next().is_none()) {
+            found.insert(file.transfer);
+        }
+    }
+    found
 }

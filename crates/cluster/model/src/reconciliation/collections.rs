@@ -6,6 +6,7 @@ use super::endings::{kind_of_abandonment, remaining_names};
 use super::fact::{Affected, ClosureKind, FactKind, Handover, PartNews};
 use super::ledger::FileLedger;
 use super::obligation::Obligation;
+use super::plans::record_in_order;
 use super::recording::{is_recording, record};
 use super::shares::shared_copy;
 use crate::gate;
@@ -115,11 +116,13 @@ pub(super) fn note_collection(state: &mut State, event: &EventRecord, mut files:
         if is_checked || gate::has_gone_beyond_shares(state, file) {
             let first = shared_copy(event.id, event.route.steps.len() as u32, file, None);
             let handover = Handover { twin: repeated_twin(state, file), ..first };
-            facts.push((vec![file], FactKind::Arrived(Box::new(handover))));
+            let arrival = FactKind::Arrived(Box::new(handover));
             if state.gate.is_refused(file) && state.gate.follows_parts(file) {
                 let reason = "the shared folder's owner has delivered only a part of the file";
-                facts.push((vec![file], FactKind::Part(PartNews::Left)));
-                facts.push((vec![file], FactKind::ended(Affected::Waiting, ClosureKind::Rejected, reason, Vec::new())));
+                let rest = FactKind::ended(Affected::Waiting, ClosureKind::Rejected, reason, Vec::new());
+                record_in_order(state, file, vec![arrival, FactKind::Part(PartNews::Left), rest]);
+            } else {
+                facts.push((vec![file], arrival));
             }
         } else if is_completed && !is_excluded && paths.is_empty() && is_unsettled {
             transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));

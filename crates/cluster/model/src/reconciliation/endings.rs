@@ -9,7 +9,7 @@ use super::handovers::note_doubts;
 use super::plans::{LaterRuns, lack_of_route, present_transfers, with_staging};
 use super::recording::{is_recording, record};
 use super::shares::with_share;
-use super::stranded::{is_open, mark_if_missed, mark_stranded_selections};
+use super::stranded::{is_open, mark_archived_payments, mark_if_missed, mark_stranded_selections};
 use crate::files::FileRecord;
 use crate::gate::Bar;
 use crate::ids::{BlobId, EventId, TransferId};
@@ -22,6 +22,8 @@ use crate::transfers::{self, MarkChange, Transfer, TransferState, Undelivered};
 use crate::{holds, routes};
 
 pub(super) const DELETED: &str = "the file was moved, deleted or overwritten before a route took it";
+/// Stored facts are recognised by this text.
+pub(super) const CLEARED: &str = "a schedule for old files has taken the file before this delivery";
 
 fn end(state: &mut State, files: Vec<TransferId>, affected: Affected, kind: ClosureKind, reason: &str) {
     if is_recording(state) {
@@ -100,8 +102,8 @@ pub(crate) fn note_end(state: &mut State, event: &EventRecord, end: EventEnd, fa
         let facts = end_facts(state, event, &files, end, failure);
         mark_stranded_selections(state, event, &facts);
         record(state, facts);
-        if end == EventEnd::Completed && event.route.only_takes_old_files() {
-            files.iter().for_each(|file| mark_if_missed(state, *file, Some(event.id)));
+        if end == EventEnd::Completed {
+            mark_archived_payments(state, event, &files);
         }
         let has_left_part =
             |file: &TransferId| crate::gate::has_waiting_part(state, *file) && !state.gate.has_bar(*file);
@@ -131,6 +133,7 @@ pub(super) fn end_facts(
         *parts.entry(one.file.transfer).or_default() += 1;
     }
     let makes_members = is_run && event.route.steps.iter().any(Step::makes_members);
+    let is_clean_up = is_run && event.file().is_none() && event.route.only_takes_old_files();
 
     let mut facts: Vec<(Vec<TransferId>, FactKind)> = Vec::new();
     let mut shared = Vec::new();
@@ -164,7 +167,11 @@ pub(super) fn end_facts(
             shared.push(file);
         }
         let affected = if decides { Affected::RunAndWaiting(event.id) } else { work_of(event) };
-        let reason = if kind == ClosureKind::Deleted { DELETED } else { failure.unwrap_or_default() };
+        let reason = match kind {
+            ClosureKind::Deleted => DELETED,
+            _ if kind.is_completion() && is_clean_up => CLEARED,
+            _ => failure.unwrap_or_default(),
+        };
         let is_own = decides && event.file().is_some() && !kind.is_completion() && awaited.is_empty();
         let fact = if is_own && has_only_shared(state, event, file) {
             FactKind::ended(affected, ClosureKind::Completed, "", awaited)

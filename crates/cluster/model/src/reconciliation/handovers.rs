@@ -162,22 +162,17 @@ pub(crate) fn note_publication<'a>(
         return;
     }
     let listed: Vec<_> = placed.map(|(position, one)| (position, Some(one))).collect();
-    note_repeated_members(state, event, step, &listed);
     let facts = DeliveringStep::of(state, event, step).map(|at| at.facts(&listed, FactKind::Arrived));
     record(state, facts.unwrap_or_default());
 }
 
-/// Records a member that repeats another one. Their own transfers do not know of each other.
-fn note_repeated_members(state: &mut State, event: &EventRecord, step: u32, listed: &[(u32, Option<&WorkFile>)]) {
-    if !is_recording(state) || !event.route.steps.get(step as usize).is_some_and(Step::makes_members) {
+/// Records that some members repeat others. Call this with the last of them. Their own transfers do not know of each other.
+pub(crate) fn note_repeated_members(state: &mut State, event: &EventRecord, step: u32) {
+    let destination = Addressee::Account(event.account.to_string());
+    let Some(file) = event.file().map(|own| own.transfer).filter(|_| is_recording(state)) else { return };
+    if !gate::has_equal_parts(state, file, &state.runs.work_files(event)) {
         return;
     }
-    let repeated = listed.iter().find_map(|(position, placed)| {
-        let file = transfers::transfer_at(state, event, *position)?;
-        let destination = Addressee::Account((*placed)?.account.to_string());
-        gate::repeats_other_part(state, event, step, *position, file, &destination).then_some((file, destination))
-    });
-    let Some((file, destination)) = repeated else { return };
     let plan = owed(event, Occasion::Selection, vec![(step, destination.clone())]);
     let sha256 = state.transfer(file).map_or(Sha256([0; 32]), |row| row.sha256);
     let handover = Handover { destination, sha256, twin: Some(file), ..shared_copy(event.id, step, file, Some(file)) };

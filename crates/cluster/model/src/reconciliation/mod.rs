@@ -59,7 +59,9 @@ pub use exception::{Exception, ExceptionKind};
 pub use fact::Decider;
 pub(crate) use fact::{Contest, ContestKind, Fact, Occasion, PartNews};
 pub use gaps::{RecordGap, RecordGapKind, gap_of_old_row, gaps_of_missing, old_stored_files, record_gaps};
-pub(crate) use handovers::{note_calls, note_denial, note_doubts, note_finished_files, note_links, note_publication};
+pub(crate) use handovers::{
+    note_calls, note_denial, note_doubts, note_finished_files, note_links, note_publication, note_repeated_members,
+};
 pub(crate) use hold_mails::note_hold_mail;
 pub use hold_mails::recorded_hold_mails;
 pub(crate) use late_receipts::{LATE_REFUSAL, has_made_up_for_refusals, late_refusals, note_late_receipt};

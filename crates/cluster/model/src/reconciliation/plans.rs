@@ -145,7 +145,7 @@ pub(crate) fn note_new_row(state: &State, row: &mut Transfer, mark: Option<&Unde
 }
 
 /// Each fact depends on the one before it, so they are recorded one by one.
-fn record_in_order(state: &mut State, file: TransferId, facts: Vec<FactKind>) {
+pub(super) fn record_in_order(state: &mut State, file: TransferId, facts: Vec<FactKind>) {
     for kind in facts {
         record(state, vec![(vec![file], kind)]);
     }

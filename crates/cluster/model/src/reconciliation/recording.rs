@@ -160,6 +160,23 @@ impl Transfer {
         is_left
     }
 
+    /// Whether a later run is still owed the file, of which only copies or some parts have left.
+    pub(crate) fn waits_after_copies(&self) -> bool {
+        let may_wait = |fact: &Fact| match &fact.kind {
+            FactKind::Ended(closure) => !closure.awaited.is_empty(),
+            other => matches!(other, FactKind::Part(_) | FactKind::LeftToOwner),
+        };
+        if !self.facts().iter().any(may_wait) || self.steps.iter().any(|report| report.kind == "publish") {
+            return false;
+        }
+
+        let ledger = FileLedger::of(self.facts(), u64::MAX);
+        let is_copy = |to: &Addressee| matches!(to, Addressee::Account(_) | Addressee::Mailbox);
+        let has_left = ledger.copies.iter().any(|copy| !is_copy(&copy.handover.destination));
+        let is_part = |to: &Addressee| matches!(to, Addressee::Undecided | Addressee::Mailbox);
+        ledger.obligations.iter().any(|one| one.is_waiting() && (!has_left || is_part(one.destination)))
+    }
+
     pub(crate) fn last_fact_ms(&self) -> Option<u64> {
         self.facts().last().map(Fact::last_ms)
     }

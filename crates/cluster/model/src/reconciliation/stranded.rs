@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::addressee::Addressee;
-use super::endings::{DELETED, has_one_reference, known_paths, remaining_names};
-use super::fact::{Affected, ClosureKind, FactKind};
+use super::endings::{CLEARED, DELETED, has_one_reference, known_paths, remaining_names};
+use super::fact::{Affected, ClosureKind, Fact, FactKind};
 use super::has_delivery;
 use super::ledger::FileLedger;
 use super::obligation::{Discharge, Obligation};
@@ -47,7 +47,18 @@ pub(crate) fn mark_if_missed(state: &mut State, file: TransferId, clean_up: Opti
 
     let ledger = FileLedger::of(row.facts(), u64::MAX);
     let is_backup = |one: &Obligation<'_>| matches!(one.destination, Addressee::Account(receiver) if gate::gets_copies(state, &row.account, receiver));
-    let is_aside = |one: &Obligation<'_>| is_backup(one) || (clean_up.is_some() && one.run() == clean_up);
+    // All that follows a clean-up only archives the file.
+    let cleared_ms = ledger.obligations.iter().find_map(|one| match one.end {
+        Some((at_ms, Discharge::Ended(_, CLEARED))) if is_missed(one) => Some(at_ms),
+        _ => None,
+    });
+    let is_archived = |one: &Obligation<'_>| {
+        let is_later = cleared_ms.zip(one.opened_ms).is_some_and(|(cleared_ms, opened_ms)| opened_ms >= cleared_ms);
+        let was_missed =
+            ledger.obligations.iter().any(|other| is_missed(other) && other.destination == one.destination);
+        (is_later && !was_missed) || (clean_up.is_some() && one.run() == clean_up)
+    };
+    let is_aside = |one: &Obligation<'_>| is_backup(one) || is_archived(one);
     let mut delivered = ledger.obligations.iter().filter(|one| one.is_delivered() || one.has_arrival).peekable();
     if delivered.peek().is_some() {
         // Any delivery may have been the payment, if the file has only missed its archive.
@@ -62,6 +73,21 @@ pub(crate) fn mark_if_missed(state: &mut State, file: TransferId, clean_up: Opti
         || (ledger.copies.is_empty() && gate::may_have_arrived(state, file));
     let mark = if is_in_doubt { Undelivered::GoneInDoubt } else { Undelivered::Gone };
     transfers::change_mark(state, file, MarkChange::Set(mark));
+}
+
+/// Marks the guarded files that a completed schedule has archived, although another one was going to pay them.
+pub(super) fn mark_archived_payments(state: &mut State, event: &EventRecord, files: &[TransferId]) {
+    if event.file().is_some() || event.delivery().is_some() {
+        return;
+    }
+    let clean_up = event.route.only_takes_old_files().then_some(event.id);
+    let is_cleared = |fact: &Fact| matches!(&fact.kind, FactKind::Ended(end) if end.reason == CLEARED);
+    for &file in files {
+        let was_cleared = || state.transfer(file).is_some_and(|row| row.facts().iter().any(is_cleared));
+        if clean_up.is_some() || was_cleared() {
+            mark_if_missed(state, file, clean_up);
+        }
+    }
 }
 
 /// Marks the undelivered files that a completed schedule leaves where no other one finds them. `facts` are those of its end.

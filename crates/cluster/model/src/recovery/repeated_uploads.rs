@@ -59,7 +59,7 @@ pub(super) fn remember_unavailable_upload(state: &mut State, contents: BlobId) {
     let row = state.transfers.by_blob().get(&contents).and_then(|id| state.transfer(*id));
     let Some((row, key)) = row.and_then(|row| Some((row, repeatable_key(state, row)?))) else { return };
     let file = row.id;
-    let is_undelivered = row.state != TransferState::Processed || row.awaits_run();
+    let is_undelivered = row.state != TransferState::Processed || row.awaits_first_delivery();
     if let Some(twin) = is_undelivered.then(|| repetition_of(state, row)).flatten() {
         crate::gate::note_late_twin(&mut state.gate, file, contents, twin);
     }

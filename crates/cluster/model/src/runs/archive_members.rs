@@ -130,6 +130,9 @@ pub(super) fn hand_over(
         finished.push((one.position, DeliveryState::Delivered));
     }
     check_run_files(state, links.members.len())?;
+    if finished.iter().any(|(position, _)| *position as usize + 1 == files.len()) {
+        crate::reconciliation::note_repeated_members(state, event, step);
+    }
 
     state.archive.note_members(archive, &links);
     state.transfers.change(archive, |row| row.arrival.change(|notes| notes.archive_links.change(|old| *old = links)));

@@ -197,7 +197,8 @@ pub(super) fn spare_after_refusal(
     {
         return;
     }
-    let mut settled = repeated_files(state, run, event, transfers);
+    let mut settled =
+        &repeated_files(state, run, event, transfers) - &crate::gate::files_with_unsent_part(state, event);
     let rows = transfers.iter().filter_map(|file| state.transfer(*file));
     let has_successor = |mark: &Undelivered| {
         matches!(mark, Undelivered::Replaced | Undelivered::ReplacedInDoubt | Undelivered::ContinuedBy(_))

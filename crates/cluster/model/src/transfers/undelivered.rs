@@ -198,6 +198,14 @@ impl Transfer {
 
     /// Like [`Self::awaited_run`], but includes a file that its own route has only checked or moved.
     pub fn awaits_run(&self) -> bool {
+        self.awaits_first_delivery()
+            || (self.mark().is_none()
+                && self.waits_after_copies()
+                && self.standing().state == super::TransferState::Processed)
+    }
+
+    /// Like [`Self::awaits_run`], if nothing of the file has left.
+    pub(crate) fn awaits_first_delivery(&self) -> bool {
         match self.mark() {
             Some(_) => self.awaited_run().is_some(),
             None => self.is_left_to_later_run() && self.standing().state == super::TransferState::Processed,

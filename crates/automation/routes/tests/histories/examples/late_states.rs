@@ -238,3 +238,15 @@ fn a_spare_copy_does_not_keep_a_file_waiting_that_was_deleted_at_the_old_site() 
     let copy = Action::Partner(PartnerAction::Copy { file: 1, to: "check/a_7_x" });
     breaks_no_rule(Flow::Batch, &[twin(1), Action::Work, SAVE, delete, RESTORE, copy, LATE_FILES]);
 }
+
+#[test]
+fn the_old_end_of_a_run_does_not_count_for_the_files_that_only_the_new_site_has() {
+    let mut world = World::new(Setup { has_answers: true, ..world_of(Flow::Batch).setup });
+    let run = Action::Operator(OperatorAction::RunSchedule(Sender::North));
+    let check = Action::WorkPartly { on: Target::Run(1), moves: 6 };
+    for action in [run, SAVE, Action::Work, PROMOTE, twin(1), check, Action::Work, LATE_FILES] {
+        world.act(action);
+    }
+    world.finish();
+    assert_eq!(world.ledger.violations, []);
+}

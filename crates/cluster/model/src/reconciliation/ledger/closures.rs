@@ -2,6 +2,7 @@
 
 use super::FileLedger;
 use crate::reconciliation::addressee::Addressee;
+use crate::reconciliation::endings::CLEARED;
 use crate::reconciliation::fact::{Affected, Closure, ClosureKind, Fact, Occasion};
 use crate::reconciliation::obligation::{Discharge, Obligation};
 
@@ -90,6 +91,8 @@ impl<'a> FileLedger<'a> {
         if is_due && closure.kind == ClosureKind::CompletedWithFile && matches!(one.destination, Addressee::Site(_)) {
             return Discharge::Missing;
         }
-        Discharge::Ended(ClosureKind::Skipped, "the work on the file has ended without this delivery")
+        let is_cleared = one.work.is_none() && closure.reason == CLEARED;
+        let reason = if is_cleared { CLEARED } else { "the work on the file has ended without this delivery" };
+        Discharge::Ended(ClosureKind::Skipped, reason)
     }
 }

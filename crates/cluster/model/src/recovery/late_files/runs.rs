@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::change::{LateEffect, LateRun, RunStart};
 use super::lone_deliveries::has_same_steps;
-use super::new_site::Sites;
+use super::new_site::{Sites, first_own_transfer};
 use super::old_site::transfers_of_run;
 use super::omission::Omission;
 use super::progress::{OldProgress, deliveries_from};
@@ -32,7 +32,7 @@ impl<'a> Sites<'a> {
     pub(super) fn merge_of(&self, id: EventId) -> Option<RunMerge<'a>> {
         let (old, new) = match (self.old.state.queue.events().get(&id), self.new.queue.events().get(&id)) {
             _ if self.is_own_event(id) => return None,
-            (None, Some(new)) if self.withholds_skipped_upload(new) => return None,
+            (None, Some(new)) if self.withholds_skipped_upload(new) || self.has_only_own_files(new) => return None,
             (None, Some(new)) => return (!self.is_late_event(id)).then_some(RunMerge::End(new)),
             (Some(old), _) if matches!(old.kind, EventKind::Own(_)) => return None,
             (Some(old), None) if self.is_made_up_for(old) => return None,
@@ -56,6 +56,13 @@ impl<'a> Sites<'a> {
             || self.awaits_ended_delivery(old)
             || self.has_tried_delivery(new, step);
         Some(if keeps { RunMerge::Keep { old, new } } else { RunMerge::Take(old) })
+    }
+
+    /// Whether a schedule's run has only selected files that the old cluster never had. Its end there says nothing about them.
+    fn has_only_own_files(&self, new: &EventRecord) -> bool {
+        let files = self.new.runs.work_files(new);
+        let is_own = |file: TransferId| file.recorded() != TransferId(0) && file >= first_own_transfer(self.old);
+        new.file().is_none() && !files.is_empty() && files.iter().all(|one| is_own(one.file.transfer))
     }
 
     /// Whether only the open run keeps an upload from the readers of a shared folder, where the old cluster had lost it unread.

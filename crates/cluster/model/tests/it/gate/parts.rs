@@ -382,3 +382,19 @@ fn an_archive_waits_for_each_part_although_only_the_paying_schedule_has_a_guard(
     assert!(is_skipped(&state));
     assert_eq!(answered(&mut state), [Failed]);
 }
+
+#[test]
+fn a_rejected_part_is_in_the_members_report_beside_the_paid_one() {
+    let (mut state, id) = unpacked("b");
+    ended(&mut state, id, WorkEnd::Done);
+    finish(&mut state, "x", End::Paid);
+    assert!(upload(&state).awaits_run());
+
+    apply(&mut state, [schedule("out", vec![action(ActionKind::Hold), send()])]);
+    let id = run_with(&mut state, "out/y");
+    holds(&mut state, id, "large");
+    state.apply(&operate(id, EventAction::Reject(decision(&state, id, 0)))).unwrap();
+    let kinds: Vec<_> = report(&state).exceptions.iter().map(|one| one.kind).collect();
+    assert_eq!(kinds, [ExceptionKind::Rejected]);
+    assert!(upload(&state).is_rejected());
+}

@@ -3,7 +3,7 @@
 use flotilla_model::outcomes::FileOutcome::{Accepted, Failed, Rejected};
 use flotilla_model::reconciliation::{Reconciler, ReconciliationScope};
 
-use super::later_runs::{DELIVERED, ENDED, guard, is_skipped, remove, report, reported, run_with, schedule};
+use super::later_runs::{DELIVERED, ENDED, guard, is_skipped, remove, report, reported, run_with, schedule, upload};
 use super::shares::{place, sharing};
 use super::*;
 use crate::folders::relocate;
@@ -122,6 +122,7 @@ fn a_backup_does_not_stand_for_the_payment_unless_the_schedules_only_clean_up() 
         ended(&mut state, id, WorkEnd::Done);
         assert_eq!(report(&state).has_open(), is_open);
         assert_eq!(answered(&mut state).is_empty(), is_open);
+        assert_eq!(upload(&state).awaits_run(), is_open);
 
         apply(&mut state, [remove("a", "in/pay.xml")]);
         let expected = if is_open { (vec![Failed], [0, 2, 1, 0, 1, 0]) } else { (Vec::new(), DELIVERED) };
@@ -278,4 +279,29 @@ fn a_file_reads_as_skipped_only_if_it_has_missed_its_payment_and_not_its_archive
         apply(&mut state, [remove("a", "in/pay.xml")]);
         assert_eq!(is_skipped(&state), has_missed_payment, "{age}");
     }
+}
+
+#[test]
+fn a_payment_that_is_archived_before_its_schedule_has_taken_it_is_not_accepted() {
+    let mut state = cluster(vec![action(ActionKind::Guard)]);
+    let archiving = || vec![step(ActionKind::Send, r#""site":"other""#)];
+    let select = step(ActionKind::Select, r#""folder":"out""#);
+    let shipping =
+        route("a", "file.scheduled.ship", [vec![action(ActionKind::Schedule), select], archiving()].concat());
+    apply(
+        &mut state,
+        [crate::automation::service("other"), answer_route("a"), paying("in"), moving_old_files(), shipping],
+    );
+    check(&mut state);
+    prepare(&mut state, "out/pay.xml");
+
+    apply(&mut state, [schedule("out", archiving())]);
+    let id = run_with(&mut state, "out/pay.xml");
+    change(&mut state, id, RunChange::NameAtSite { site: "other".to_owned(), first: 0, paths: vec![path("x")] });
+    for reached in [DeliveryState::InDoubt, DeliveryState::Delivered] {
+        change(&mut state, id, RunChange::Deliveries { files: vec![(0, reached)] });
+    }
+    ended(&mut state, id, WorkEnd::Done);
+    assert!(is_skipped(&state));
+    assert_eq!(answered(&mut state), [Failed]);
 }
