@@ -53,7 +53,8 @@ impl Split<'_> {
         let units = number.split('.').next().unwrap_or_default();
         let start = self.fields[..column].iter().rfind(|field| !has_digits(field, 3..=3));
         let last_word = start.and_then(|text| text.rsplit_once([' ', '$', '€', '£'])).map(|(_, word)| word);
-        let are_decimals = has_digits(number, 1..=2) && last_word.is_some_and(is_whole_number);
+        let last_word = last_word.map(|word| word.trim_start_matches(['-', '+']));
+        let are_decimals = has_digits(number.trim_end_matches('.'), 1..=2) && last_word.is_some_and(is_whole_number);
         let is_group = has_digits(units, 3..=3) && last_word.is_some_and(|word| has_digits(word, 1..=3));
         is_listed || (self.delimiter == b',' && (are_decimals || is_group))
     }

@@ -242,7 +242,7 @@ fn a_row_with_another_delimiter_that_does_not_fail_the_file_is_named() {
     for (values, file, sum) in [
         ("a=sum(b[b!=])", "a;b;c\nJanuary 4, 2027, page 1;;\nAnn;10,50;\n", "10.50"),
         ("a=sum(b[b!=])", "a;b;c\nSaldo 1.234,56;;\nAnn;10,50;\n", "10.50"),
-        ("a=sum(b[b!=])", "a;b;c\nOpening balance $1,234,567.89;;\nAnn;10,50;\n", "10.50"),
+        ("a=sum(b[b!=])", "a;b;c\nOpening balance -1,234,567.89;;\nAnn;10,50;\n", "10.50"),
         ("a=sum(c[c!=])", "a;b;c\nSollzins 9,75 Habenzins 0,25;;\nAnn;x;10,50\nSmith, John;300,00;\n", "10.50"),
         ("a=sum(b[c=EUR])", "a;b;c\nBob,9000,00,EUR,x;;\nAnn;10,50;EUR\n", "10.50"),
         ("a=sum(c[c!=])", "a;b;c\n\"4.1.,\"\"Lohn\";\" Jan\"\",9000.00,\";\nAnn;x;10,50\n", "10.50"),

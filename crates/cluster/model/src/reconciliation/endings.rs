@@ -22,7 +22,8 @@ use crate::transfers::{self, MarkChange, Transfer, TransferState, Undelivered};
 use crate::{holds, routes};
 
 pub(super) const DELETED: &str = "the file was moved, deleted or overwritten before a route took it";
-/// Stored facts are recognised by this text.
+/// Stored facts are recognised by the next two texts.
+pub(super) const AWAITS_CLEAN_UP: &str = "only a schedule for old files is going to take the file";
 pub(super) const CLEARED: &str = "a schedule for old files has taken the file before this delivery";
 
 fn end(state: &mut State, files: Vec<TransferId>, affected: Affected, kind: ClosureKind, reason: &str) {
@@ -151,12 +152,13 @@ pub(super) fn end_facts(
             EventEnd::Completed => ClosureKind::Completed,
             _ => kind_of_abandonment(state, file, end),
         };
+        let paths = names.remove(&file).unwrap_or_default();
+        let awaits_only_clean_up = later.only_clean_up(&paths);
         let awaited = if !decides || kind == ClosureKind::Void || state.gate.bar_of(file).is_some() {
             Vec::new()
         } else if row.is_some_and(|row| kind.is_completion() && lack_of_route(row, row.mark()).is_some()) {
             vec![Addressee::Undecided]
         } else {
-            let paths = names.remove(&file).unwrap_or_default();
             let finished = kind.is_completion().then_some(&*event.route);
             let sharing = crate::gate::awaited_sharing(state, &event.account, file, &paths, finished);
             let awaited = with_staging(state, &event.account, file, &paths, later.awaiting(&paths));
@@ -170,6 +172,7 @@ pub(super) fn end_facts(
         let reason = match kind {
             ClosureKind::Deleted => DELETED,
             _ if kind.is_completion() && is_clean_up => CLEARED,
+            _ if kind.is_completion() && awaits_only_clean_up => AWAITS_CLEAN_UP,
             _ => failure.unwrap_or_default(),
         };
         let is_own = decides && event.file().is_some() && !kind.is_completion() && awaited.is_empty();
@@ -319,7 +322,7 @@ fn end_wait(state: &mut State, file: TransferId, contents: BlobId) {
     };
     if may_wait {
         end(state, vec![file], Affected::Waiting, ClosureKind::Deleted, DELETED);
-        mark_if_missed(state, file, None);
+        mark_if_missed(state, file);
         crate::outcomes::settle_soon(state, file);
     }
 }

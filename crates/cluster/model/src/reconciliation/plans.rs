@@ -53,6 +53,12 @@ impl<'a> LaterRuns<'a> {
         self.0.is_empty()
     }
 
+    /// Whether some routes take a file with these names, and all of them wait for days.
+    pub(super) fn only_clean_up(&self, paths: &[FilePath]) -> bool {
+        let mut taking = self.0.iter().filter(|(route, _)| paths.iter().any(|path| route.takes(path))).peekable();
+        taking.peek().is_some() && taking.all(|(route, _)| route.only_takes_old_files())
+    }
+
     /// Whether a route that is no clean-up has this destination.
     pub(super) fn delivers_promptly(&self, destination: &Addressee) -> bool {
         self.0.iter().any(|(route, destinations)| destinations.contains(destination) && !route.only_takes_old_files())

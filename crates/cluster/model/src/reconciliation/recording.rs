@@ -160,19 +160,28 @@ impl Transfer {
         is_left
     }
 
-    /// Whether a later run is still owed the file, of which only copies or some parts have left.
+    /// Whether the file's latest wait was only for schedules that take old files.
+    pub(super) fn was_left_to_clean_up(&self) -> bool {
+        let mut waits = self.facts().iter().filter_map(|fact| match &fact.kind {
+            FactKind::Ended(closure) if !closure.awaited.is_empty() => Some(closure),
+            _ => None,
+        });
+        waits.next_back().is_some_and(|closure| closure.reason == super::endings::AWAITS_CLEAN_UP)
+    }
+
+    /// Whether a later run is still owed the file, which has only been copied or announced, or has left in part.
     pub(crate) fn waits_after_copies(&self) -> bool {
         let may_wait = |fact: &Fact| match &fact.kind {
             FactKind::Ended(closure) => !closure.awaited.is_empty(),
             other => matches!(other, FactKind::Part(_) | FactKind::LeftToOwner),
         };
-        if !self.facts().iter().any(may_wait) || self.steps.iter().any(|report| report.kind == "publish") {
+        if !self.facts().iter().any(may_wait) || self.was_left_to_clean_up() {
             return false;
         }
 
         let ledger = FileLedger::of(self.facts(), u64::MAX);
-        let is_copy = |to: &Addressee| matches!(to, Addressee::Account(_) | Addressee::Mailbox);
-        let has_left = ledger.copies.iter().any(|copy| !is_copy(&copy.handover.destination));
+        let has_left = ledger.copies.iter().any(|copy| matches!(copy.handover.destination, Addressee::Site(_)))
+            || self.steps.iter().any(|report| report.kind == "publish");
         let is_part = |to: &Addressee| matches!(to, Addressee::Undecided | Addressee::Mailbox);
         ledger.obligations.iter().any(|one| one.is_waiting() && (!has_left || is_part(one.destination)))
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::addressee::Addressee;
 use super::endings::{CLEARED, DELETED, has_one_reference, known_paths, remaining_names};
-use super::fact::{Affected, ClosureKind, Fact, FactKind};
+use super::fact::{Affected, ClosureKind, FactKind};
 use super::has_delivery;
 use super::ledger::FileLedger;
 use super::obligation::{Discharge, Obligation};
@@ -35,8 +35,8 @@ pub(crate) fn has_missed_run(state: &State, account: &AccountName, file: Transfe
     obligations.iter().any(is_missed) && !obligations.iter().any(Obligation::is_open)
 }
 
-/// Marks a file that has missed its later run, and would otherwise read as processed. The deliveries of `clean_up` do not count.
-pub(crate) fn mark_if_missed(state: &mut State, file: TransferId, clean_up: Option<EventId>) {
+/// Marks a file that has missed its later run, and would otherwise read as processed. Backups and archives do not count as its delivery.
+pub(crate) fn mark_if_missed(state: &mut State, file: TransferId) {
     let reads_as_processed = |row: &&Transfer| {
         row.mark().is_none() && row.continued_by().is_none() && row.standing().state == TransferState::Processed
     };
@@ -52,11 +52,12 @@ pub(crate) fn mark_if_missed(state: &mut State, file: TransferId, clean_up: Opti
         Some((at_ms, Discharge::Ended(_, CLEARED))) if is_missed(one) => Some(at_ms),
         _ => None,
     });
+    let clean_ups: Vec<_> = clean_ups_of(row).collect();
     let is_archived = |one: &Obligation<'_>| {
         let is_later = cleared_ms.zip(one.opened_ms).is_some_and(|(cleared_ms, opened_ms)| opened_ms >= cleared_ms);
         let was_missed =
             ledger.obligations.iter().any(|other| is_missed(other) && other.destination == one.destination);
-        (is_later && !was_missed) || (clean_up.is_some() && one.run() == clean_up)
+        (is_later && !was_missed) || one.run().is_some_and(|run| clean_ups.contains(&run))
     };
     let is_aside = |one: &Obligation<'_>| is_backup(one) || is_archived(one);
     let mut delivered = ledger.obligations.iter().filter(|one| one.is_delivered() || one.has_arrival).peekable();
@@ -64,6 +65,7 @@ pub(crate) fn mark_if_missed(state: &mut State, file: TransferId, clean_up: Opti
         // Any delivery may have been the payment, if the file has only missed its archive.
         let later = LaterRuns::of(state, &row.account);
         let has_missed_payment = state.gate.is_guarded(file)
+            && !row.was_left_to_clean_up()
             && ledger.obligations.iter().any(|one| is_missed(one) && later.delivers_promptly(one.destination));
         if !has_missed_payment || !delivered.all(is_aside) {
             return;
@@ -80,14 +82,19 @@ pub(super) fn mark_archived_payments(state: &mut State, event: &EventRecord, fil
     if event.file().is_some() || event.delivery().is_some() {
         return;
     }
-    let clean_up = event.route.only_takes_old_files().then_some(event.id);
-    let is_cleared = |fact: &Fact| matches!(&fact.kind, FactKind::Ended(end) if end.reason == CLEARED);
     for &file in files {
-        let was_cleared = || state.transfer(file).is_some_and(|row| row.facts().iter().any(is_cleared));
-        if clean_up.is_some() || was_cleared() {
-            mark_if_missed(state, file, clean_up);
+        if state.transfer(file).is_some_and(|row| clean_ups_of(row).next().is_some()) {
+            mark_if_missed(state, file);
         }
     }
+}
+
+/// The completed runs that have taken the file for its age.
+fn clean_ups_of(row: &Transfer) -> impl Iterator<Item = EventId> {
+    row.facts().iter().filter_map(|fact| match &fact.kind {
+        FactKind::Ended(end) if end.reason == CLEARED => end.affected.run(),
+        _ => None,
+    })
 }
 
 /// Marks the undelivered files that a completed schedule leaves where no other one finds them. `facts` are those of its end.
@@ -158,7 +165,7 @@ pub(crate) fn note_lost_places(state: &mut State, account: &AccountName, files: 
     let lost: Vec<_> = lost.into_iter().filter(|(blob, _)| !selected.contains(blob)).map(|(_, id)| id).collect();
     record(state, vec![(lost.clone(), FactKind::ended(Affected::Waiting, ClosureKind::Deleted, DELETED, Vec::new()))]);
     for file in lost {
-        mark_if_missed(state, file, None);
+        mark_if_missed(state, file);
         crate::outcomes::settle_soon(state, file);
     }
 }

@@ -153,7 +153,7 @@ fn make_late_change(state: &mut State, origin: &LateOrigin, change: &LateChange)
             }
         }
         // The old site's records may lack the reason why the file has gone.
-        reconciliation::mark_if_missed(state, file, None);
+        reconciliation::mark_if_missed(state, file);
     }
     let count = |is_meant: fn(&LateEffect) -> bool| change.effects.iter().filter(|one| is_meant(one)).count() as u32;
     let record = LateRecord {

@@ -64,13 +64,17 @@ pub(crate) struct FilePast {
     pub(crate) has_left: bool,
 }
 
-/// Whether `older_than` is given in days, weeks, months or years.
+/// Whether the age is a day or more. Only the steps have the parser of durations, so this reads the first amount.
+fn is_days(age: &str) -> bool {
+    let age = age.trim().to_ascii_lowercase();
+    let (amount, unit) = age.split_at(age.find(char::is_alphabetic).unwrap_or(age.len()));
+    let has_many_hours = unit.starts_with('h') && amount.trim().parse::<u32>().is_ok_and(|hours| hours >= 24);
+    has_many_hours || ["d", "w", "mo", "y"].iter().any(|long| unit.starts_with(long))
+}
+
 fn waits_for_days(select: &Step) -> bool {
     let Step::Action { settings, .. } = select else { return false };
-    let age = Reach::of(settings).older_than;
-    let mut units =
-        age.iter().filter_map(|age| age.as_str()).flat_map(|age| age.split(|one: char| !one.is_alphabetic()));
-    units.any(|unit| ["d", "w", "mo", "y"].iter().any(|long| unit.starts_with(long)))
+    Reach::of(settings).older_than.is_some_and(|age| age.as_str().is_some_and(is_days))
 }
 
 /// One way in which the conditions of a run may lead a selected file.
@@ -189,5 +193,16 @@ impl Route {
 
     pub(crate) fn stages(&self, state: &State, account: &AccountName, path: &FilePath, is_guarded: bool) -> bool {
         !self.prepares_for(state, account, path, FilePast { is_guarded, has_left: false }).is_empty()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_days;
+
+    #[test]
+    fn an_age_of_a_day_or_more_marks_a_clean_up() {
+        assert!(["1d", "30 Days", "3 months", "2w", "1y", "48h"].into_iter().all(is_days));
+        assert!(!["5min", "3m", "23h", "90 seconds"].into_iter().any(is_days));
     }
 }

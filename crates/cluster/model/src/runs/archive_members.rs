@@ -130,7 +130,7 @@ pub(super) fn hand_over(
         finished.push((one.position, DeliveryState::Delivered));
     }
     check_run_files(state, links.members.len())?;
-    if finished.iter().any(|(position, _)| *position as usize + 1 == files.len()) {
+    if !placed.is_empty() && finished.iter().any(|(position, _)| *position as usize + 1 == files.len()) {
         crate::reconciliation::note_repeated_members(state, event, step);
     }
 

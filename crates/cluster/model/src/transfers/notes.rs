@@ -83,7 +83,7 @@ pub(crate) fn work_on_notes(state: &mut State, mut notes: Vec<AddressedNote>, it
         if let Some(transfer) = transfers.pop() {
             take_note(state, transfer, note);
             if matches!(note, TransferNote::Fact(fact) if fact.ends_wait()) {
-                crate::reconciliation::mark_if_missed(state, transfer, None);
+                crate::reconciliation::mark_if_missed(state, transfer);
             }
             *items = items.saturating_sub(4);
         }

@@ -250,3 +250,11 @@ fn the_old_end_of_a_run_does_not_count_for_the_files_that_only_the_new_site_has(
     world.finish();
     assert_eq!(world.ledger.violations, []);
 }
+
+#[test]
+fn a_file_that_a_person_confirms_under_two_names_counts_as_repeated() {
+    let copy = Action::Partner(PartnerAction::Copy { file: 1, to: "in/b_7_x" });
+    let run = Action::Operator(OperatorAction::RunSchedule(Sender::North));
+    let confirm = Action::Operator(OperatorAction::One(Verb::ItHappened, Target::Run(1)));
+    breaks_no_rule(Flow::Batch, &[twin(1), copy, run, SAVE, RESTORE, Action::Work, confirm]);
+}

@@ -128,7 +128,8 @@ impl<'a> FileLedger<'a> {
         let confirmed = self.copies.iter().find(|copy| fact.by.is_some() && copy.awaits_answer(handover.id));
         let sent_ms = confirmed.map_or(fact.at_ms, |copy| copy.at_ms);
         // A confirmed copy repeats no attempt that came after it.
-        let count_max = confirmed.map_or(u32::MAX, |copy| copy.count);
+        let has_other_name = self.copies.iter().any(|copy| copy.is_other_name_of(handover));
+        let count_max = confirmed.filter(|_| !has_other_name).map_or(u32::MAX, |copy| copy.count);
         let doubted = confirmed.map(|copy| copy.obligation);
         // Late files can add the old site's answer to the same question.
         let confirmer = fact.by.as_deref().filter(|_| confirmed.is_some() || handover.may_be_known);

@@ -275,6 +275,7 @@ fn a_file_reads_as_skipped_only_if_it_has_missed_its_payment_and_not_its_archive
         let copy = RunChange::Place { account: Some(name("b")), paths: vec![path("x")], moves: false, replaces: false };
         change(&mut state, id, copy);
         ended(&mut state, id, WorkEnd::Done);
+        assert_eq!(upload(&state).awaits_run(), has_missed_payment, "{age}");
 
         apply(&mut state, [remove("a", "in/pay.xml")]);
         assert_eq!(is_skipped(&state), has_missed_payment, "{age}");
@@ -302,6 +303,9 @@ fn a_payment_that_is_archived_before_its_schedule_has_taken_it_is_not_accepted()
         change(&mut state, id, RunChange::Deliveries { files: vec![(0, reached)] });
     }
     ended(&mut state, id, WorkEnd::Done);
-    assert!(is_skipped(&state));
+    assert!(is_skipped(&state) && answered(&mut state).is_empty());
+
+    apply(&mut state, [remove("a", "out/pay.xml")]);
+    passes(&mut state, 60_000);
     assert_eq!(answered(&mut state), [Failed]);
 }

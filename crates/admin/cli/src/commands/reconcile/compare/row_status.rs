@@ -83,12 +83,18 @@ impl<'a> RowJudge<'a> {
     }
 }
 
-/// Whether a cell other than the `compared` one says that the receiver has not accepted the file. A name such as `failed.xml` does not.
-pub(super) fn names_refusal(row: &ListedRow, compared: usize) -> bool {
-    let mut others = row.cells.iter().enumerate().filter(|(index, _)| *index != compared);
-    others.any(|(_, cell)| {
-        let first = cell.split([' ', ':', ',']).find(|word| !word.is_empty());
-        first.is_some_and(|word| has(REFUSALS, &word.to_lowercase()))
+/// Whether a cell other than the `compared` one says that the receiver has not accepted the file. Neither the file's own name does, nor
+/// a count such as `Failed records: 0`.
+pub(super) fn names_refusal(row: &ListedRow, compared: usize, files: &[&DeliveredFile]) -> bool {
+    let names: BTreeSet<_> = files.iter().flat_map(|file| file.entries(DeliveredFile::NAME)).collect();
+    let mut others = row.cells.iter().enumerate().filter(|(index, cell)| {
+        *index != compared && !names.contains(&DeliveredFile::normal_form(DeliveredFile::NAME, cell))
+    });
+    others.any(|(_, cell)| match &words(cell).collect::<Vec<_>>()[..] {
+        [.., last] if last == "0" => false,
+        [not, second, ..] if has("not nicht non", not) => has(CONFIRMATIONS, second),
+        [first, ..] => has(REFUSALS, first),
+        [] => false,
     })
 }
 
