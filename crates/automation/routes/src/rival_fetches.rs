@@ -65,7 +65,24 @@ fn both_get_copy(one: &FetchStep, other: &FetchStep) -> bool {
     list_one_folder(one, other)
         && (folder_of(one), one.recursive) != (folder_of(other), other.recursive)
         && !(removes(one) && removes(other))
-        && (takes_files_of(one, other) || takes_files_of(other, one))
+        && (takes_files_of(one, other) || takes_files_of(other, one) || share_names(one, other))
+}
+
+/// Whether a name can match a pattern of each step, as `pay1.csv` matches `pay*` and `*.csv`. An `exclude` may separate them.
+fn share_names(one: &FetchStep, other: &FetchStep) -> bool {
+    let ends = |pattern: &str| {
+        let (start, _) = pattern.split_once('*')?;
+        Some((start.to_lowercase(), pattern.rsplit_once('*')?.1.to_lowercase()))
+    };
+    let can_meet = |own: &String, theirs: &String| {
+        ends(own).zip(ends(theirs)).is_some_and(|(own, theirs)| {
+            (own.0.starts_with(&theirs.0) || theirs.0.starts_with(&own.0))
+                && (own.1.ends_with(&theirs.1) || theirs.1.ends_with(&own.1))
+        })
+    };
+    one.exclude.is_empty()
+        && other.exclude.is_empty()
+        && one.names.iter().any(|own| other.names.iter().any(|theirs| can_meet(own, theirs)))
 }
 
 /// Whether another step of these accounts fetches files of `own`, which is one of `steps`.
@@ -216,9 +233,12 @@ mod tests {
 
     #[test]
     fn steps_that_bring_one_file_into_an_account_twice_get_a_warning() {
-        for (second, warns) in
-            [("folder=out/pay", true), ("folder=out recursive", false), ("folder=out/pay names=*.csv", false)]
-        {
+        for (second, warns) in [
+            ("folder=out/pay", true),
+            ("folder=out/pay names=pay*", true),
+            ("folder=out recursive", false),
+            ("folder=out/pay names=*.csv", false),
+        ] {
             let state = fetching(&["folder=out recursive names=*.xml", second]);
             assert_eq!(rival_fetch_warning(&state, &scheduled(second), &[account(0)]).is_some(), warns, "{second}");
         }

@@ -7,7 +7,7 @@ use std::io::BufRead;
 
 use flotilla_text::Charset;
 
-use crate::csv_shifts::ShiftSearch;
+use crate::csv_shifts::{ShiftSearch, is_figure};
 use crate::csv_totals::TotalRows;
 use crate::rows::{Cell, Row, RowField, RowSource, Rows};
 use crate::text::{Text, is_blank, is_break};
@@ -31,6 +31,8 @@ pub(crate) struct CsvRows<'a> {
     /// The header's last columns that have no name.
     unnamed_columns: usize,
     pub(crate) shifts: ShiftSearch,
+    /// There are sums or counts, and each has `|all-rows`.
+    pub(crate) takes_all_rows: bool,
 }
 
 /// The place of a byte within its field.
@@ -106,6 +108,7 @@ impl<'a> CsvRows<'a> {
             header_columns: None,
             unnamed_columns: 0,
             shifts: ShiftSearch::default(),
+            takes_all_rows: false,
         })
     }
 
@@ -182,10 +185,15 @@ impl<'a> CsvRows<'a> {
         }
     }
 
-    /// Whether another delimiter would give the header's columns to a row that has only one. A condition would pass over such a row.
+    /// Whether another delimiter would give the header's columns, with a number, to a row that has only one. A condition would pass
+    /// over such a row.
     fn has_other_delimiter(&self, row: &Row) -> bool {
-        let fits = |other: &u8| Some(row.bytes.split(|byte| byte == other).count()) == self.header_columns;
-        row.ends.len() == 1 && self.header_columns > Some(1) && DELIMITERS.iter().any(fits)
+        let fits = |other: &u8| {
+            let mut fields = row.bytes.split(|byte| byte == other);
+            Some(fields.clone().count()) == self.header_columns
+                && fields.any(|field| is_figure(String::from_utf8_lossy(field).trim_matches([' ', '"'])))
+        };
+        row.ends.len() == 1 && self.header_columns > Some(1) && !self.takes_all_rows && DELIMITERS.iter().any(fits)
     }
 
     /// Reads the header, if the file has one, and returns the sources with numbers in place of the columns' names.

@@ -173,7 +173,7 @@ impl DelimiterSearch {
 
     pub(crate) fn finish(&self, wanted: &Wanted, remarks: &mut RowRemarks) -> Result<(), ReadError> {
         if let Some(position) = self.first_entry.filter(|_| !wanted.takes_all_rows && !remarks.is_lenient) {
-            return Err(ReadError::File { position, problem: ReadProblem::EntryWithOtherDelimiter });
+            return Err(ReadError::File { position, problem: ReadProblem::OtherDelimiter });
         }
         if let Some(position) = self.first_entry.or(self.first_note) {
             remarks.add(RowRemark::PossibleOtherDelimiter, position);

@@ -102,12 +102,10 @@ pub enum ReadProblem {
         "the row looks like an entry, but is above the header; if it is a title, add |all-rows to each sum and count"
     )]
     EntryAboveHeader,
-    #[error("the row has another delimiter than the header or the first line")]
-    OtherDelimiter,
     #[error(
         "the row looks like an entry with another delimiter; if it is only a note, add |all-rows to each sum and count"
     )]
-    EntryWithOtherDelimiter,
+    OtherDelimiter,
     #[error("a line ends within the record; check the setting `record_length`, or remove it if lines differ in length")]
     BreakInRecord,
     #[error("would leave out a payment with EqvtAmt; name both amounts, as in sum(InstdAmt|EqvtAmt/Amt)")]

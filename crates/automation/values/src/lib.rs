@@ -156,6 +156,7 @@ impl Reading {
                 let sources = table.resolve(&self.sources, has_header)?;
                 let totals = TotalRows::new(&self.wanted, &sources);
                 totals.iter().try_for_each(|totals| table.check_titles(totals))?;
+                table.takes_all_rows = totals.is_none() && self.wanted.iter().any(Wanted::is_total);
                 let may_have_titles = !table.has_named_columns;
                 let checks =
                     totals.map_or(RowChecks::Delimiters, |totals| RowChecks::Totals { totals, may_have_titles });

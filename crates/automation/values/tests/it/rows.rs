@@ -260,6 +260,8 @@ fn a_row_with_another_delimiter_that_does_not_fail_the_file_is_named() {
 fn quotes_semicolons_and_second_currencies_are_no_signs_of_a_shift() {
     check(CSV, "", "a=sum(a[2=S])", "\"a\";\" \"\n\"4\";\"S\"\n\"3\";\"H\"\n", "4");
     check(CSV, "", "a=sum(c[c!=])", "a;b;c\nSmith, John;1,200,300.00;\nAnn;;4\n", "4");
+    check(CSV, "comma", "a=sum(c[c!=])", "a;b;c;d\nx;y;4;\nZinssatz 1,5 %, Dispo 9,75 %\n", "4");
+    check(CSV, "comma", "a=sum(c[c!=])|all-rows", "a;b;c\nx;y;4\nInvoices, 100231, 100232\n", "4");
     check(CSV, "", "a=sum(b)", "a;b;c\nrent;-500;734.56\n", "-500");
     check(CSV, "", "a=sum(b)", "a,b,c\nrent,\"-500\",\"734.56\"\n", "-500");
     check(CSV, "", "a=sum(b)", "a,b,c\nrent,500,978\nfuel,20.5,840\n", "520.5");

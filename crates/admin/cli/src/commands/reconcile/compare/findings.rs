@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::list::{ListedRow, ReceiverList};
 use super::proof;
-use super::row_status::names_refusal;
+use super::row_status::RefusalSearch;
 
 const UNNAMED_GENERATION: &str = "the number of this generation is not on record, so the list may have it under another name: compare by id or checksum";
 
@@ -132,10 +132,11 @@ fn findings<'a>(files: &'a [DeliveredFile], list: &'a ReceiverList<'a>) -> Vec<L
             by_entry.entry(entry).or_default().push(file);
         }
     }
+    let refusals = RefusalSearch::of(list);
     let mut findings = Vec::new();
     for (entry, files) in by_entry {
         let rows = list.entries.get(&entry).map(Vec::as_slice).unwrap_or_default();
-        let is_refused = || rows.iter().any(|row| names_refusal(row, list.column.index, &files));
+        let is_refused = || rows.iter().any(|row| refusals.finds_in(row, &files));
         let kind = ListFindingKind::of(&entry, &files, rows.len());
         let Some(mut kind) = kind.or_else(|| is_refused().then_some(ListFindingKind::RefusedByReceiver)) else {
             continue;

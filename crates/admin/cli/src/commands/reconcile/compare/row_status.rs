@@ -11,7 +11,8 @@ const DENIALS: &str = "no not false missing failed error rejected rjct refused d
                        incomplete expected nein nicht fehlt fehler abgelehnt non";
 /// The denials that no column explains otherwise, as "Duplicate" explains `no`.
 const REFUSALS: &str =
-    "missing failed rejected rjct refused denied declined invalid nok nack fehlt abgelehnt rejeté refusé";
+    "missing failed rejected rjct refused denied declined invalid nack fehlt abgelehnt rejeté refusé";
+const ASSENTS: &str = "yes true ja oui";
 const CONFIRMATIONS: &str = "ok yes true ack received accepted arrived complete completed processed booked success \
                              successful successfully done accp acsc acsp actc rcvd ja empfangen erhalten eingegangen \
                              angenommen verarbeitet oui reçu accepté traité";
@@ -83,19 +84,50 @@ impl<'a> RowJudge<'a> {
     }
 }
 
-/// Whether a cell other than the `compared` one says that the receiver has not accepted the file. Neither the file's own name does, nor
-/// a count such as `Failed records: 0`.
-pub(super) fn names_refusal(row: &ListedRow, compared: usize, files: &[&DeliveredFile]) -> bool {
-    let names: BTreeSet<_> = files.iter().flat_map(|file| file.entries(DeliveredFile::NAME)).collect();
-    let mut others = row.cells.iter().enumerate().filter(|(index, cell)| {
-        *index != compared && !names.contains(&DeliveredFile::normal_form(DeliveredFile::NAME, cell))
-    });
-    others.any(|(_, cell)| match &words(cell).collect::<Vec<_>>()[..] {
-        [.., last] if last == "0" => false,
-        [not, second, ..] if has("not nicht non", not) => has(CONFIRMATIONS, second),
-        [first, ..] => has(REFUSALS, first),
-        [] => false,
-    })
+/// Finds the rows that say that the receiver has not accepted a file, although Flotilla has delivered it.
+pub(super) struct RefusalSearch {
+    compared: usize,
+    /// The columns that confirm arrivals, by their heading or in some row. Only there do `no` and `NOK` deny one.
+    confirming: BTreeSet<usize>,
+    /// The columns with a heading such as `Rejected`.
+    refusing: BTreeSet<usize>,
+}
+
+impl RefusalSearch {
+    pub(super) fn of(list: &ReceiverList<'_>) -> Self {
+        let headed = |wanted: &[&str]| -> BTreeSet<usize> {
+            let headings = list.left_out.iter().flat_map(|row| row.cells.iter().enumerate());
+            let meant = headings.filter(|(_, cell)| wanted.iter().any(|known| has(known, &cell.to_lowercase())));
+            meant.map(|(index, _)| index).collect()
+        };
+        let cells = list.entries.values().flatten().flat_map(|row| row.cells.iter().enumerate());
+        let confirmations = cells.filter(|(_, cell)| {
+            let word = cell.to_lowercase();
+            has(CONFIRMATIONS, &word) && !has(ASSENTS, &word)
+        });
+
+        let mut confirming = headed(&[CONFIRMATIONS, "status state result outcome ergebnis statut"]);
+        confirming.extend(confirmations.map(|(index, _)| index));
+        Self { compared: list.column.index, confirming, refusing: headed(&[REFUSALS]) }
+    }
+
+    /// Neither the file's own name counts, nor a number such as `Failed records: 0`.
+    pub(super) fn finds_in(&self, row: &ListedRow, files: &[&DeliveredFile]) -> bool {
+        let names: BTreeSet<_> = files.iter().flat_map(|file| file.entries(DeliveredFile::NAME)).collect();
+        let mut others = row.cells.iter().enumerate().filter(|(index, cell)| {
+            *index != self.compared && !names.contains(&DeliveredFile::normal_form(DeliveredFile::NAME, cell))
+        });
+        others.any(|(index, cell)| match &words(cell).collect::<Vec<_>>()[..] {
+            [] => false,
+            [.., last] if last == "0" => false,
+            [only] if self.refusing.contains(&index) && has(ASSENTS, only) => true,
+            [not, second, ..] if has("not never nicht non", not) && has(CONFIRMATIONS, second) => true,
+            all @ [first, ..] if self.confirming.contains(&index) => {
+                has(DENIALS, first) || all.iter().any(|word| has(REFUSALS, word))
+            }
+            [first, ..] => has(REFUSALS, first),
+        })
+    }
 }
 
 fn has(list: &str, word: &str) -> bool {

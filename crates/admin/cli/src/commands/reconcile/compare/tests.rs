@@ -223,11 +223,19 @@ fn a_generation_without_its_number_is_not_reported_as_missing() {
 #[test]
 fn a_delivered_file_that_the_list_calls_rejected_is_a_difference() {
     let files = [file(1, "a.xml", "1"), file(2, "b.xml", "2")];
-    let refusals = ["REJECTED: bad IBAN", "RJCT/AC01", "Not received"].map(|text| (text, vec!["refused-by-receiver"]));
-    let others = ["no", "Failed records: 0"].map(|text| (text, Vec::new()));
-    for (status, expected) in refusals.into_iter().chain(others) {
-        let result = compare(&files, format!("File;Note\na.xml;booked\nb.xml;{status}\n")).unwrap();
-        assert_eq!(kinds(&result), expected, "{status}");
-        assert_eq!(result["verdict"] == "equal", expected.is_empty());
+    for (heading, usual, cell, is_refused) in [
+        ("Note", "", "REJECTED: bad IBAN", true),
+        ("Note", "", "Not received", true),
+        ("Note", "ok", "NOK", true),
+        ("Status", "booked", "partially rejected", true),
+        ("Received", "yes", "no", true),
+        ("Rejected", "no", "yes", true),
+        ("Duplicate", "yes", "no", false),
+        ("Currency", "EUR", "NOK", false),
+        ("Note", "", "Failed records: 0", false),
+    ] {
+        let result = compare(&files, format!("File;{heading}\na.xml;{usual}\nb.xml;{cell}\n")).unwrap();
+        assert_eq!(kinds(&result), Vec::from_iter(is_refused.then_some("refused-by-receiver")), "{heading}: {cell}");
+        assert_eq!(result["verdict"] == "equal", !is_refused);
     }
 }
