@@ -38,7 +38,18 @@ impl Gate {
         twins.is_some_and(|twins| key.portion.overlaps().into_iter().any(|range| twins.range(range).next().is_some()))
     }
 
-    fn records_within<'a>(
+    /// The shared folders that have records of the file. An archive has too many records to read them all for each part.
+    pub(super) fn shared_recipients(&self, file: TransferId) -> Vec<Recipient> {
+        let next_from = |digest: u64| {
+            let (key, _) =
+                self.deliveries.range(DeliveryKey::whole(file, Recipient::SharedFolder(digest), 0)..).next()?;
+            if let Recipient::SharedFolder(found) = key.recipient { (key.file == file).then_some(found) } else { None }
+        };
+        let digests = std::iter::successors(next_from(0), |digest| next_from(digest.checked_add(1)?));
+        digests.map(Recipient::SharedFolder).collect()
+    }
+
+    pub(super) fn records_within<'a>(
         &'a self,
         file: TransferId,
         recipient: &Recipient,

@@ -18,7 +18,9 @@ pub(crate) fn follow_parts(state: &mut State, event: &EventRecord, end: EventEnd
         return;
     }
     if end == EventEnd::Completed {
-        note_passed_parts(state, event, &state.runs.work_files(event));
+        let files = state.runs.work_files(event);
+        note_passed_parts(state, event, &files);
+        note_shared_parts(state, event, &files);
     }
     let mut files = transfers::transfers_of_run(state, event);
     files.retain(|file| state.gate.follows_parts(*file));
@@ -56,6 +58,18 @@ pub(crate) fn note_passed_parts(state: &mut State, event: &EventRecord, files: &
             row.awaited_names.extend(names);
         });
     }
+}
+
+/// Records the parts that a schedule has left to the readers of a shared folder, if other parts still count.
+fn note_shared_parts(state: &mut State, event: &EventRecord, files: &[WorkFile]) {
+    let mut shared = Fates::new();
+    for WorkFile { file, .. } in files.iter().filter(|one| state.gate.follows_parts(one.file.transfer)) {
+        if state.gate.fate_of(file.transfer, file.blob).is_none() {
+            shared.entry(file.transfer).or_default().push((file.blob, PartFate::Taken));
+        }
+    }
+    shared.retain(|file, _| super::has_entered_share_in(state, *file, event.id));
+    shared.into_iter().for_each(|(file, fates)| state.gate.set_fates(file, &fates));
 }
 
 /// The parts that an abandoned run has certainly not sent wait for the next one.

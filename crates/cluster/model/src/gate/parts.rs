@@ -30,7 +30,7 @@ pub(super) enum PartFate {
     Downloaded,
     /// A run has selected the part for a delivery.
     Selected,
-    /// The part was downloaded, and has left the reach of all runs.
+    /// The part was downloaded or shared, and has left the reach of all runs.
     Taken,
 }
 
@@ -234,7 +234,10 @@ pub(crate) fn note_selected_parts(state: &mut State, event: &EventRecord, step: 
                 row.parts.extend(delivers.then_some((blob, PartFate::Selected)));
             }
         });
-        update_mark(state, file);
+        // A part without a fate would not count beside the lost ones.
+        if delivers || mark_for_parts(state, file).is_none() {
+            update_mark(state, file);
+        }
     }
 }
 

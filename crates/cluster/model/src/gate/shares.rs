@@ -7,6 +7,7 @@ use super::consent::note_objections;
 use super::copies::RunEnd;
 use super::objection::Objection;
 use super::passage::{Passage, Recipient};
+use super::portion::Portion;
 use super::ruling::Judge;
 use super::sender_entries::SenderEntry;
 use super::standing::is_shared;
@@ -299,6 +300,16 @@ pub(crate) fn has_entered_share_in(state: &State, file: TransferId, run: EventId
     records.any(|(key, record)| matches!(key.recipient, Recipient::SharedFolder(_)) && record.run == run)
 }
 
+/// Whether the path holds a part of the file that no shared folder has got.
+fn is_unshared_part(state: &State, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
+    let entry = state.file(account, path).filter(|entry| entry.transfer == file);
+    let Some(portions) = entry.and_then(|entry| state.gate.traced_portions(file, entry.blob)) else { return false };
+    let mut ranges = portions.iter().flat_map(Portion::overlaps);
+    let shares = state.gate.shared_recipients(file);
+    ranges
+        .all(|range| shares.iter().all(|share| state.gate.records_within(file, share, range.clone()).next().is_none()))
+}
+
 /// Whether a schedule is yet to bring the file, which has these names, through the gate of a shared folder. `finished` is the route
 /// that has just completed its work on the file. A run of the owner counts too, if the file lies in another account's folder.
 pub(crate) fn awaited_sharing(
@@ -311,12 +322,12 @@ pub(crate) fn awaited_sharing(
     if paths.iter().any(|path| super::awaits_other_owner(state, account, path, file)) {
         return Some(ShareOutlook::Certain);
     }
-    if state.partners.groups().is_empty()
-        || crate::routes::is_flow_old(state, account)
-        || has_entered_share(state, file)
-    {
+    if state.partners.groups().is_empty() || crate::routes::is_flow_old(state, account) {
         return None;
     }
+    let has_entered = has_entered_share(state, file);
+    let paths: Vec<_> =
+        paths.iter().filter(|path| !has_entered || is_unshared_part(state, account, path, file)).collect();
     let guarded = all_routes_of(state, account).filter(|route| route.has_guard() || state.gate.is_guarded(file));
     let pending = guarded.filter(|route| finished.is_none_or(|other| other.steps != route.steps));
     pending.filter_map(|route| paths.iter().filter_map(|path| route.sharing_of(state, account, path)).max()).max()

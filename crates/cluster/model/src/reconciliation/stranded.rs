@@ -46,7 +46,10 @@ pub(crate) fn mark_if_missed(state: &mut State, file: TransferId) {
     }
 
     let ledger = FileLedger::of(row.facts(), u64::MAX);
-    let is_backup = |one: &Obligation<'_>| matches!(one.destination, Addressee::Account(receiver) if gate::gets_copies(state, &row.account, receiver));
+    let is_backup = |one: &Obligation<'_>| match one.destination {
+        Addressee::Account(receiver) => gate::gets_copies(state, &row.account, receiver),
+        _ => false,
+    };
     // All that follows a clean-up only archives the file.
     let cleared_ms = ledger.obligations.iter().find_map(|one| match one.end {
         Some((at_ms, Discharge::Ended(_, CLEARED))) if is_missed(one) => Some(at_ms),

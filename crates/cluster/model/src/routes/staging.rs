@@ -180,9 +180,12 @@ impl Route {
         for _ in 0..STAGES_MAX {
             for (place, past) in std::mem::take(&mut places).into_iter().filter(|one| seen.insert(one.clone())) {
                 for route in all_routes_of(state, account).filter(|route| !rests(state, account, route)) {
-                    let delivers = route.selections_of(&place).any(|index| route.delivers_after(state, index))
-                        || (route.selections_of(&place).next().is_some()
-                            && route.sharing_of(state, account, &place.path) == Some(ShareOutlook::Certain));
+                    let shares = |index| {
+                        route.selector().is_none()
+                            && route.sharing_after(state, account, &place.path, index) == Some(ShareOutlook::Certain)
+                    };
+                    let delivers =
+                        route.selections_of(&place).any(|index| route.delivers_after(state, index) || shares(index));
                     delivering.extend((delivers && (past.is_guarded || route.has_guard())).then_some(route));
                     places.extend(route.prepared_places(state, &place, past));
                 }

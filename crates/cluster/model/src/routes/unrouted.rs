@@ -202,25 +202,30 @@ impl Route {
 
     /// Whether this schedule selects the file, and puts it into a shared folder in which it does not lie yet.
     pub(crate) fn sharing_of(&self, state: &State, account: &AccountName, path: &FilePath) -> Option<ShareOutlook> {
-        let sharing_after = |index: usize| {
-            let later = self.steps.iter().enumerate().skip(index + 1);
-            let own = later.take_while(|(_, step)| step.kind() != "select" && **step != Step::OnFailure);
-            let found = own.filter_map(|(at, step)| {
-                let is_hidden = step.writes_results() && self.has_work_area();
-                let sharing = step.sharing_of(state, account, path).filter(|_| !is_hidden)?;
-                // An original that a step has moved is left alone by `afterwards`.
-                let may_be_gone = step.is_afterwards() && self.steps[index..at].iter().any(Step::is_move);
-                Some(if may_be_gone || condition_of(&self.steps, at).is_some() {
-                    ShareOutlook::Possible
-                } else {
-                    sharing
-                })
-            });
-            found.max()
-        };
         [ShareOutlook::Certain, ShareOutlook::Possible].into_iter().find(|sharing| {
-            self.reach_of(path, |index| sharing_after(index) == Some(*sharing)) == Some(Reached::BySchedule)
+            self.reach_of(path, |index| self.sharing_after(state, account, path, index) == Some(*sharing))
+                == Some(Reached::BySchedule)
         })
+    }
+
+    /// Like [`Self::sharing_of`], for a file that the step at `index` has selected.
+    pub(super) fn sharing_after(
+        &self,
+        state: &State,
+        account: &AccountName,
+        path: &FilePath,
+        index: usize,
+    ) -> Option<ShareOutlook> {
+        let later = self.steps.iter().enumerate().skip(index + 1);
+        let own = later.take_while(|(_, step)| step.kind() != "select" && **step != Step::OnFailure);
+        let found = own.filter_map(|(at, step)| {
+            let is_hidden = step.writes_results() && self.has_work_area();
+            let sharing = step.sharing_of(state, account, path).filter(|_| !is_hidden)?;
+            // An original that a step has moved is left alone by `afterwards`.
+            let may_be_gone = step.is_afterwards() && self.steps[index..at].iter().any(Step::is_move);
+            Some(if may_be_gone || condition_of(&self.steps, at).is_some() { ShareOutlook::Possible } else { sharing })
+        });
+        found.max()
     }
 
     /// Whether a step passes on the files that the step at `index` has selected.

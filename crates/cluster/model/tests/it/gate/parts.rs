@@ -398,3 +398,42 @@ fn a_rejected_part_is_in_the_members_report_beside_the_paid_one() {
     assert_eq!(kinds, [ExceptionKind::Rejected]);
     assert!(upload(&state).is_rejected());
 }
+
+#[test]
+fn an_archive_that_schedules_share_part_by_part_is_accepted_only_with_the_last_one() {
+    for (moves, deleted_at) in [(true, None), (false, None), (true, Some(0)), (true, Some(1)), (false, Some(1))] {
+        let mut state = sharing(vec![action(ActionKind::Decompress), action(ActionKind::Guard)]);
+        let sharing = step(if moves { ActionKind::Move } else { ActionKind::Copy }, r#""folder":"out""#);
+        apply(&mut state, [schedule("parts", vec![sharing]), answer_route("a")]);
+        let id = unpack(&mut state, "a", "parts/");
+        ended(&mut state, id, WorkEnd::Done);
+        let share = |state: &mut State, part: &str| {
+            let id = run_with(state, &format!("parts/{part}"));
+            let placing = place(&[&format!("out/{part}")], moves);
+            if propose(state, id, placing.clone()) == STOPPED {
+                ended(state, id, WorkEnd::Returned);
+                answered(state);
+                assert!(release(state, id, 0));
+                change(state, id, placing);
+            }
+            ended(state, id, WorkEnd::Done);
+        };
+
+        let case = format!("{moves} {deleted_at:?}");
+        apply(&mut state, (deleted_at == Some(0)).then(|| remove("a", "parts/y")));
+        share(&mut state, "x");
+        if deleted_at != Some(0) {
+            assert!(answered(&mut state).is_empty() && report(&state).has_open(), "{case}");
+        }
+        match deleted_at {
+            None => share(&mut state, "y"),
+            Some(1) => apply(&mut state, [remove("a", "parts/y")]),
+            Some(_) => {}
+        }
+
+        let is_lost = deleted_at.is_some();
+        assert_eq!(answered(&mut state), [if is_lost { Failed } else { Accepted }], "{case}");
+        assert_eq!((is_skipped(&state), report(&state).has_open()), (is_lost, false), "{case}");
+        assert_eq!(report(&state).exceptions.len(), usize::from(is_lost), "{case}");
+    }
+}

@@ -309,3 +309,15 @@ fn a_payment_that_is_archived_before_its_schedule_has_taken_it_is_not_accepted()
     passes(&mut state, 60_000);
     assert_eq!(answered(&mut state), [Failed]);
 }
+
+#[test]
+fn an_archive_waits_for_a_schedule_that_shares_only_certain_parts_of_it() {
+    let mut state = sharing(vec![action(ActionKind::Guard)]);
+    let unpacking = step(ActionKind::Decompress, r#""folder":"parts","deletes_original":true"#);
+    let select = step(ActionKind::Select, r#""folder":"parts","names":["a.csv"]"#);
+    let sharing = route("a", "file.scheduled.share", vec![action(ActionKind::Schedule), select, moving()]);
+    apply(&mut state, [answer_route("a"), schedule("in", vec![unpacking]), sharing]);
+    check(&mut state);
+
+    assert!(answered(&mut state).is_empty() && report(&state).has_open());
+}
