@@ -11,7 +11,7 @@ use crate::rows::{Row, RowSource};
 use crate::wanted::Wanted;
 use crate::{ReadError, ReadPosition, ReadProblem};
 
-/// What a row looks like if another delimiter splits it.
+/// The look of a row if another delimiter splits it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Resemblance {
     /// The number may belong to a text, as in `January 4, 2027` or `Saldo 1.234,56`, or its column is unclear.

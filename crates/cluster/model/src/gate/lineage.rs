@@ -9,7 +9,6 @@ use crate::TooManyFiles;
 use crate::ids::{BlobId, TransferId};
 use crate::outcome::Rejection;
 use crate::queue::{EventRecord, FileSubject};
-use crate::reconciliation;
 use crate::routes::{Route, all_routes_of};
 use crate::runs::{Inputs, WorkFile};
 use crate::state::State;
@@ -94,9 +93,8 @@ impl Derivation<'_> {
         let may_meet_guard = sources.len() > 1 && has_guard();
         // An archive of archives can grow for ever, but its open files cannot.
         let has_room = sources.len() * self.results.len() <= state.limits.run_files;
-        let is_followed = |file: TransferId| {
-            state.gate.is_guarded(file) || (may_meet_guard && (has_room || reconciliation::is_open(state, file)))
-        };
+        let is_followed =
+            |file: TransferId| state.gate.is_guarded(file) || (may_meet_guard && (has_room || state.is_owed(file)));
         sources.retain(|file, _| !is_shared(*file) && (*file == carrier || is_followed(*file)));
         // Each of the files may be in any result.
         if sources.len().min(self.results.len()) > 1 && sources.len() * self.results.len() > state.limits.run_files {

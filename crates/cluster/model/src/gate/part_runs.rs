@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::later_runs::awaits_owner;
-use super::parts::{Fates, PartFate, is_awaited_by_owner, is_part_before_guard, is_taken_in_parts, settle_parts};
+use super::parts::{
+    Fates, PartFate, is_awaited_by_owner, is_part_before_guard, is_taken_in_parts, settle_parts, update_mark,
+};
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::{EventEnd, EventRecord};
@@ -69,7 +71,10 @@ fn note_shared_parts(state: &mut State, event: &EventRecord, files: &[WorkFile])
         }
     }
     shared.retain(|file, _| super::has_entered_share_in(state, *file, event.id));
-    shared.into_iter().for_each(|(file, fates)| state.gate.set_fates(file, &fates));
+    for (file, fates) in shared {
+        state.gate.set_fates(file, &fates);
+        update_mark(state, file);
+    }
 }
 
 /// The parts that an abandoned run has certainly not sent wait for the next one.

@@ -130,7 +130,7 @@ fn has_unsettled_part(state: &State, file: TransferId) -> bool {
 }
 
 /// Gives the file the mark that its lost parts call for, unless its present mark has another cause.
-fn update_mark(state: &mut State, file: TransferId) {
+pub(super) fn update_mark(state: &mut State, file: TransferId) {
     let row = state.transfer(file);
     let present = row.and_then(|row| row.mark()).cloned();
     let is_free = present.is_none() || row.is_some_and(|row| row.awaited_run().is_some());

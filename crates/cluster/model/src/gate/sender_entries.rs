@@ -6,6 +6,7 @@ use super::later_runs::{awaits_other_owner, awaits_owner, is_awaited_at};
 use super::parts::is_in_run;
 use super::passage::Recipient;
 use super::portion::Portion;
+use super::shared_uploads::note_readable_entry;
 use super::shares::{EXAMINED_MAX, are_nested, awaited_sharing, digest_of_share, has_entered_share};
 use super::verdicts::is_withheld_from_others;
 use crate::files::{FileRecord, OwnedPath, WayIn};
@@ -14,7 +15,7 @@ use crate::names::{AccountName, FilePath};
 use crate::queue::EventRecord;
 use crate::state::State;
 use crate::transfers::Undelivered;
-use crate::{Feature, reconciliation, runs};
+use crate::{Feature, runs};
 
 /// The entries that the standing of one file records. Each part of an archive needs one.
 const ENTRIES_MAX: usize = 1000;
@@ -133,15 +134,11 @@ impl<'a> SenderEntry<'a> {
             && state.gate.is_in_one_piece(file)
             && is_awaited_at(state, self.account, self.from, file)
             && !is_in_run(state, self.account, self.file.blob);
-        if leaves_schedule {
-            reconciliation::note_diversion(state, self.account, to, file);
-        }
         // The delivery by an owner's run is counted there.
         let is_delivery =
             (is_first || state.gate.is_in_one_piece(file)) && !awaits_owner(state, self.account, to, file);
-        if let Some(twin) = self.shared_twin(state).filter(|_| is_delivery) {
-            reconciliation::note_repetition_by_sender(state, file, twin);
-        }
+        let twin = self.shared_twin(state).filter(|_| is_delivery);
+        note_readable_entry(state, self.account, to, file, leaves_schedule, twin);
     }
 
     /// Whether the gate's records show an earlier entry, or have no room for this one.

@@ -7,7 +7,7 @@ use super::shares::{digest_of_share, has_entered_share};
 use super::verdicts::is_withheld_from_others;
 use crate::files::FileRecord;
 use crate::ids::{EventId, TransferId};
-use crate::names::FilePath;
+use crate::names::{AccountName, FilePath};
 use crate::queue::{EventRecord, FileSubject};
 use crate::routes::{Step, passing_steps, wait_for_run};
 use crate::state::State;
@@ -93,6 +93,23 @@ pub(crate) fn note_readable_upload(state: &mut State, event: &EventRecord) {
     match repeated_file(state, event, &key) {
         Some(twin) => reconciliation::note_shared_copy(state, event, step, file, Some(twin)),
         None => reconciliation::note_readable(state, file),
+    }
+}
+
+/// Call this when a sender has put its checked upload into a shared folder. `twin` is one that the folder has had.
+pub(super) fn note_readable_entry(
+    state: &mut State,
+    account: &AccountName,
+    to: &FilePath,
+    file: TransferId,
+    leaves_schedule: bool,
+    twin: Option<TransferId>,
+) {
+    if leaves_schedule {
+        reconciliation::note_diversion(state, account, to, file);
+    }
+    if let Some(twin) = twin {
+        reconciliation::note_repetition_by_sender(state, file, twin);
     }
 }
 

@@ -330,7 +330,10 @@ pub(crate) fn awaited_sharing(
         paths.iter().filter(|path| !has_entered || is_unshared_part(state, account, path, file)).collect();
     let guarded = all_routes_of(state, account).filter(|route| route.has_guard() || state.gate.is_guarded(file));
     let pending = guarded.filter(|route| finished.is_none_or(|other| other.steps != route.steps));
-    pending.filter_map(|route| paths.iter().filter_map(|path| route.sharing_of(state, account, path)).max()).max()
+    let outlook =
+        pending.filter_map(|route| paths.iter().filter_map(|path| route.sharing_of(state, account, path)).max()).max();
+    // A condition has had its turn with the other parts.
+    outlook.filter(|one| !has_entered || *one == ShareOutlook::Certain)
 }
 
 impl Judge<'_> {

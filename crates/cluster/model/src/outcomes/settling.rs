@@ -9,7 +9,7 @@ use super::watch::{FileOutcome, OutcomeKey, OutcomeWatch, WatchTerm, watches_of}
 use crate::ids::TransferId;
 use crate::runs::WorkFile;
 use crate::state::State;
-use crate::{gate, holds, partners, reconciliation, routes};
+use crate::{gate, holds, partners, routes};
 
 /// The rows that one command examines. The others stay due.
 const EXAMINED_MAX: usize = 500;
@@ -90,7 +90,9 @@ fn final_outcome(state: &State, row: &OutcomeWatch) -> Option<FileOutcome> {
 fn is_out_of_reach(state: &State, row: &OutcomeWatch) -> bool {
     row.work.runs.is_empty()
         && !row.answers.has_rejection()
-        && reconciliation::has_missed_run(state, &row.account, row.file.transfer)
+        && state
+            .transfer(row.file.transfer)
+            .is_some_and(|upload| upload.account == row.account && upload.has_missed_run())
         && !row.work.places.iter().any(|one| is_awaited(state, one))
 }
 

@@ -9,7 +9,7 @@ use super::handovers::note_doubts;
 use super::plans::{LaterRuns, lack_of_route, present_transfers, with_staging};
 use super::recording::{is_recording, record};
 use super::shares::with_share;
-use super::stranded::{is_open, mark_archived_payments, mark_if_missed, mark_stranded_selections};
+use super::stranded::{mark_archived_payments, mark_if_missed, mark_stranded_selections};
 use crate::files::FileRecord;
 use crate::gate::Bar;
 use crate::ids::{BlobId, EventId, TransferId};
@@ -153,7 +153,10 @@ pub(super) fn end_facts(
             _ => kind_of_abandonment(state, file, end),
         };
         let paths = names.remove(&file).unwrap_or_default();
-        let awaits_only_clean_up = later.only_clean_up(&paths);
+        let awaits_only_clean_up = later.only_clean_up(&paths)
+            && !crate::gate::has_waiting_part(state, file)
+            && crate::gate::awaited_sharing(state, &event.account, file, &paths, None).is_none()
+            && !paths.iter().any(|path| crate::gate::awaits_staging(state, &event.account, path, file));
         let awaited = if !decides || kind == ClosureKind::Void || state.gate.bar_of(file).is_some() {
             Vec::new()
         } else if row.is_some_and(|row| kind.is_completion() && lack_of_route(row, row.mark()).is_some()) {
@@ -162,7 +165,7 @@ pub(super) fn end_facts(
             let finished = kind.is_completion().then_some(&*event.route);
             let sharing = crate::gate::awaited_sharing(state, &event.account, file, &paths, finished);
             let awaited = with_staging(state, &event.account, file, &paths, later.awaiting(&paths));
-            with_share(awaited, sharing.filter(|one| *one == ShareOutlook::Certain || is_open(state, file)))
+            with_share(awaited, sharing.filter(|one| *one == ShareOutlook::Certain || state.is_owed(file)))
         };
         let is_given_up = decides && event.file().is_none() && !kind.is_completion() && awaited.is_empty();
         if is_given_up && state.gate.bar_of(file).is_none() && crate::gate::has_entered_share(state, file) {

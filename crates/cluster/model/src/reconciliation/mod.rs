@@ -73,8 +73,6 @@ pub use rows::{RecordedDelivery, delivery_counts, has_arrived_unchanged, recorde
 pub(crate) use shares::{note_readable, note_repetition_by_sender, note_shared_copy, note_unread};
 pub(crate) use side_files::note_side_files;
 pub use side_files::{SideFile, recorded_side_files};
-pub(crate) use stranded::{
-    has_missed_run, is_open, mark_if_missed, note_diversion, note_lost_places, note_removed_name,
-};
+pub(crate) use stranded::{mark_if_missed, note_diversion, note_lost_places, note_removed_name};
 pub use values::kept_values;
 pub(crate) use values::note_values;

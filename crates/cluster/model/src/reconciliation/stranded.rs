@@ -19,20 +19,23 @@ use crate::state::State;
 use crate::transfers::{self, MarkChange, Transfer, TransferState, Undelivered};
 use crate::{gate, runs};
 
-/// Whether a destination is still owed the file, wherever its row is.
-pub(crate) fn is_open(state: &State, file: TransferId) -> bool {
-    state.transfer(file).map_or_else(|| state.history.open_transfers().contains(&file), Transfer::is_owed)
+impl State {
+    /// Whether a destination is still owed the file, wherever its row is.
+    pub(crate) fn is_owed(&self, file: TransferId) -> bool {
+        self.transfer(file).map_or_else(|| self.history.open_transfers().contains(&file), Transfer::is_owed)
+    }
 }
 
 fn is_missed(one: &Obligation<'_>) -> bool {
     one.work.is_none() && matches!(one.end, Some((_, Discharge::Ended(ClosureKind::Deleted | ClosureKind::Skipped, _))))
 }
 
-/// Whether the account's file has missed a later run, and waits for no other.
-pub(crate) fn has_missed_run(state: &State, account: &AccountName, file: TransferId) -> bool {
-    let Some(row) = state.transfer(file).filter(|row| row.account == *account) else { return false };
-    let obligations = FileLedger::of(row.facts(), u64::MAX).obligations;
-    obligations.iter().any(is_missed) && !obligations.iter().any(Obligation::is_open)
+impl Transfer {
+    /// Whether the file has missed a later run, and waits for no other.
+    pub(crate) fn has_missed_run(&self) -> bool {
+        let obligations = FileLedger::of(self.facts(), u64::MAX).obligations;
+        obligations.iter().any(is_missed) && !obligations.iter().any(Obligation::is_open)
+    }
 }
 
 /// Marks a file that has missed its later run, and would otherwise read as processed. Backups and archives do not count as its delivery.
@@ -41,7 +44,7 @@ pub(crate) fn mark_if_missed(state: &mut State, file: TransferId) {
         row.mark().is_none() && row.continued_by().is_none() && row.standing().state == TransferState::Processed
     };
     let Some(row) = state.transfer(file).filter(reads_as_processed) else { return };
-    if !has_missed_run(state, &row.account, file) || state.gate.follows_parts(file) {
+    if !row.has_missed_run() || state.gate.follows_parts(file) {
         return;
     }
 
@@ -114,7 +117,7 @@ pub(super) fn mark_stranded_selections(state: &mut State, event: &EventRecord, f
             Some(row) => row.mark().is_none() && !has_delivery(state, *file) && !state.gate.has_records(*file),
             None => state.gate.is_unsent(*file),
         };
-        is_unsent && is_open(state, *file) && !state.gate.has_bar(*file) && !state.gate.follows_parts(*file)
+        is_unsent && state.is_owed(*file) && !state.gate.has_bar(*file) && !state.gate.follows_parts(*file)
     };
     let ended = facts.iter().filter(|(_, fact)| ends_wait(fact)).flat_map(|(files, _)| files).copied();
     let mut stranded: Vec<_> = ended.filter(is_undelivered).collect();

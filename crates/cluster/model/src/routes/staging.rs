@@ -56,7 +56,7 @@ impl ExpectedPlace {
     }
 }
 
-/// What has happened to a file before a schedule takes it.
+/// The facts about a file before a schedule takes it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct FilePast {
     pub(crate) is_guarded: bool,

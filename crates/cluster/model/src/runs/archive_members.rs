@@ -95,14 +95,14 @@ fn keys_of(files: &[WorkFile]) -> Vec<MemberKey> {
     keys
 }
 
-/// Begins a transfer for each of these files that has none yet.
+/// Begins a transfer for each of these files that has none yet. Returns whether the last file of the run has got one now.
 pub(super) fn hand_over(
     state: &mut State,
     event: &EventRecord,
     step: u32,
     wanted: &[PublishedFile],
     naming: &mut Naming,
-) -> Result<(), Rejection> {
+) -> Result<bool, Rejection> {
     let own = event.file().filter(|_| state.formats().has(Feature::BalancedDays));
     let archive = own.ok_or(Rejection::ConditionFailed)?.transfer;
     partners::check_same_account(state, &event.account, event.created_ms)?;
@@ -130,14 +130,12 @@ pub(super) fn hand_over(
         finished.push((one.position, DeliveryState::Delivered));
     }
     check_run_files(state, links.members.len())?;
-    if !placed.is_empty() && finished.iter().any(|(position, _)| *position as usize + 1 == files.len()) {
-        crate::reconciliation::note_repeated_members(state, event, step);
-    }
 
     state.archive.note_members(archive, &links);
     state.transfers.change(archive, |row| row.arrival.change(|notes| notes.archive_links.change(|old| *old = links)));
     remember_publication(state, event, &placed);
-    report_deliveries(state, event, step, &finished)
+    report_deliveries(state, event, step, &finished)?;
+    Ok(!placed.is_empty() && finished.iter().any(|(position, _)| *position as usize + 1 == files.len()))
 }
 
 /// `file` has the wanted path and the archive's transfer. The result has the path and the transfer that the member has got.

@@ -73,7 +73,10 @@ pub(super) fn publish_files(
     }
     check_run_paths(state, files.iter().map(|file| &file.path))?;
     if event.route.steps.get(step as usize).is_some_and(Step::makes_members) {
-        return super::archive_members::hand_over(state, event, step, files, naming);
+        if super::archive_members::hand_over(state, event, step, files, naming)? {
+            crate::reconciliation::note_repeated_members(state, event, step);
+        }
+        return Ok(());
     }
     let known = state.runs.deliveries(event.id, step);
     let mut moved = Vec::new();

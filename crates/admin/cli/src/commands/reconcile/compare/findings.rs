@@ -136,7 +136,7 @@ fn findings<'a>(files: &'a [DeliveredFile], list: &'a ReceiverList<'a>) -> Vec<L
     let mut findings = Vec::new();
     for (entry, files) in by_entry {
         let rows = list.entries.get(&entry).map(Vec::as_slice).unwrap_or_default();
-        let is_refused = || rows.iter().any(|row| refusals.finds_in(row, &files));
+        let is_refused = || rows.iter().any(|row| refusals.finds_in(row));
         let kind = ListFindingKind::of(&entry, &files, rows.len());
         let Some(mut kind) = kind.or_else(|| is_refused().then_some(ListFindingKind::RefusedByReceiver)) else {
             continue;

@@ -111,22 +111,35 @@ impl RefusalSearch {
         Self { compared: list.column.index, confirming, refusing: headed(&[REFUSALS]) }
     }
 
-    /// Neither the file's own name counts, nor a number such as `Failed records: 0`.
-    pub(super) fn finds_in(&self, row: &ListedRow, files: &[&DeliveredFile]) -> bool {
-        let names: BTreeSet<_> = files.iter().flat_map(|file| file.entries(DeliveredFile::NAME)).collect();
-        let mut others = row.cells.iter().enumerate().filter(|(index, cell)| {
-            *index != self.compared && !names.contains(&DeliveredFile::normal_form(DeliveredFile::NAME, cell))
-        });
-        others.any(|(index, cell)| match &words(cell).collect::<Vec<_>>()[..] {
+    /// The name of a file, such as `failed-payments.xml`, does not count.
+    pub(super) fn finds_in(&self, row: &ListedRow) -> bool {
+        let has_ending = |cell: &str| {
+            cell.rsplit_once('.')
+                .is_some_and(|(_, end)| (2..=4).contains(&end.len()) && end.chars().all(char::is_alphabetic))
+        };
+        let mut others =
+            row.cells.iter().enumerate().filter(|(index, cell)| *index != self.compared && !has_ending(cell));
+        others.any(|(index, cell)| self.is_refusal(index, &words(cell).collect::<Vec<_>>()))
+    }
+
+    fn is_refusal(&self, column: usize, words: &[String]) -> bool {
+        let words: Vec<_> = words.iter().map(String::as_str).collect();
+        // A count such as `0 failed` or `Failed records: 0`.
+        let is_zero = |at: usize| {
+            matches!(words[at + 1..], ["0", ..] | ["records" | "files" | "items", "0", ..])
+                || words[..at].last().is_some_and(|before| ["0", "no"].contains(before))
+        };
+        let refuses = |at: usize| has(REFUSALS, words[at]) && !is_zero(at);
+        match words[..] {
             [] => false,
-            [.., last] if last == "0" => false,
-            [only] if self.refusing.contains(&index) && has(ASSENTS, only) => true,
+            [only] if self.refusing.contains(&column) && has(ASSENTS, only) => true,
             [not, second, ..] if has("not never nicht non", not) && has(CONFIRMATIONS, second) => true,
-            all @ [first, ..] if self.confirming.contains(&index) => {
-                has(DENIALS, first) || all.iter().any(|word| has(REFUSALS, word))
+            [first, ..] if self.confirming.contains(&column) => {
+                let denies = has(DENIALS, first) && !is_zero(0) && (first != "no" || words.len() == 1);
+                denies || (0..words.len()).any(refuses)
             }
-            [first, ..] => has(REFUSALS, first),
-        })
+            _ => refuses(0),
+        }
     }
 }
 
