@@ -52,7 +52,7 @@ fn unconverted_original(state: &State, steps: &[Step], accounts: &[AccountName])
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{PartnerCommand, PutPartnerGroup, Right, SharedFolder, StoredSetting};
+    use flotilla_model::{GroupName, PartnerCommand, PutPartnerGroup, Right, SharedFolder, StoredSetting};
 
     use super::*;
     use crate::afterwards::tests::steps;
@@ -69,7 +69,7 @@ mod tests {
             rights: vec![Right::Read],
         };
         let group = PutPartnerGroup {
-            name: AccountName::parse("readers").unwrap(),
+            name: GroupName::parse("readers").unwrap(),
             settings: vec![StoredSetting::SharedFolders(vec![share])],
             quota_bytes: None,
             quota_files: None,

@@ -126,7 +126,7 @@ impl RefusalSearch {
         let words: Vec<_> = words.iter().map(String::as_str).collect();
         // A count such as `0 failed` or `Failed records: 0`.
         let is_zero = |at: usize| {
-            matches!(words[at + 1..], ["0", ..] | ["records" | "files" | "items", "0", ..])
+            matches!(words[at + 1..], ["0" | "free", ..] | ["records" | "files" | "items", "0", ..])
                 || words[..at].last().is_some_and(|before| ["0", "no"].contains(before))
         };
         let refuses = |at: usize| has(REFUSALS, words[at]) && !is_zero(at);

@@ -232,6 +232,7 @@ fn a_delivered_file_that_the_list_calls_rejected_is_a_difference() {
         ("Rejected", "no", "yes", true),
         ("Note", "", "Rejected: 3, accepted: 0", true),
         ("Status", "ok", "No errors", false),
+        ("Result", "ok", "error-free", false),
         ("Status", "ok", "OK, 0 failed", false),
         ("Note", "", "failed-payments.xml", false),
         ("Duplicate", "yes", "no", false),
