@@ -33,6 +33,7 @@ pub fn setting_warnings(steps: &[Step]) -> Vec<String> {
     warnings.extend(readable_members(steps));
     warnings.extend(expiring_copy(steps));
     warnings.extend(crate::guarding::early_delivery_warning(steps));
+    warnings.extend(crate::guarding::unopened_archive_warning(steps));
     warnings
 }
 
@@ -134,6 +135,8 @@ mod tests {
         for (lines, expected) in [
             ("schedule cron=@monthly calendar=bank paused", Some("a holiday of bank")),
             ("schedule cron=@monthly", None),
+            ("guard same=contents; decompress; send site=bank", Some("add a guard after decompress")),
+            ("decompress; guard same=contents; send site=bank", None),
             ("copy account=bank; guard same=contents", Some("before the guard")),
             ("copy account=backup; guard same=contents; send site=bank", None),
             ("schedule cron=@daily calendar=bank", None),

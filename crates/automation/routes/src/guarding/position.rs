@@ -37,6 +37,16 @@ pub(crate) fn early_delivery_warning(steps: &[Step]) -> Option<String> {
     ))
 }
 
+/// The entries of an archive have no twins unless a guard sees them. Members meet the guard of their own route.
+pub(crate) fn unopened_archive_warning(steps: &[Step]) -> Option<String> {
+    let last_guard = steps.iter().rposition(|step| step.kind() == "guard")?;
+    let later = &steps[last_guard..];
+    let warning = "the guard does not see the files that decompress unpacks, so a payment that comes again in another archive is \
+                   delivered again: add a guard after decompress";
+    (later.iter().any(|step| step.kind() == "decompress") && !later.iter().any(Step::makes_members))
+        .then(|| warning.to_owned())
+}
+
 fn guard_of(step: &Step) -> Option<GuardStep> {
     if let Some(StepChange::Guard(guard)) = StepChange::of(step) { Some(guard) } else { None }
 }
