@@ -39,6 +39,9 @@ const GROUPS_LINK: &str = "http://schemas.microsoft.com/claims/groups.link";
 
 /// The number of fetches while other nodes store new signers.
 const FETCHES_MAX: usize = 3;
+/// With `Access.requireSamlDates`, the age at which a document that cannot be fetched again stops counting. The provider may have
+/// withdrawn a key meanwhile, but a short outage should lock nobody out.
+const METADATA_AGE_MS_MAX: u64 = 86_400_000;
 
 /// The form that the provider's page posts.
 #[derive(Deserialize)]
@@ -55,6 +58,11 @@ impl From<SamlError> for ProviderError {
     }
 }
 
+struct ReadMetadata {
+    provider: IdentityProvider,
+    read_ms: u64,
+}
+
 pub(crate) struct SamlProvider {
     log: Arc<dyn ReplicatedLog>,
     name: IntegrationName,
@@ -64,7 +72,7 @@ pub(crate) struct SamlProvider {
     settings: SignOnSettings,
     http: Client,
     /// Each probe replaces it, so a new certificate is known within a minute.
-    metadata: Mutex<Option<IdentityProvider>>,
+    metadata: Mutex<Option<ReadMetadata>>,
     /// These count until the state has signers, which it cannot during an upgrade.
     signers: Mutex<MetadataSigners>,
 }
@@ -90,11 +98,18 @@ impl SamlProvider {
     }
 
     pub(crate) fn known_metadata(&self) -> Option<IdentityProvider> {
-        self.metadata.lock().clone()
+        self.metadata.lock().as_ref().map(|read| read.provider.clone())
+    }
+
+    fn requires_dates(&self) -> bool {
+        self.log.view().state.parameters.effective(REQUIRE_SAML_DATES, None).is_some_and(|row| row.value == "true")
     }
 
     pub(crate) async fn metadata(&self) -> Result<IdentityProvider, ProviderError> {
-        if let Some(metadata) = self.known_metadata() { Ok(metadata) } else { self.refresh().await }
+        let is_old =
+            self.metadata.lock().as_ref().is_some_and(|read| now_ms().abs_diff(read.read_ms) > METADATA_AGE_MS_MAX);
+        let usable = self.known_metadata().filter(|_| !(is_old && self.requires_dates()));
+        if let Some(metadata) = usable { Ok(metadata) } else { self.refresh().await }
     }
 
     pub(crate) async fn refresh(&self) -> Result<IdentityProvider, ProviderError> {
@@ -102,7 +117,8 @@ impl SamlProvider {
             Some(stored) => IdentityProvider::parse(stored)?,
             None => self.fetch_trusted().await?,
         };
-        Ok(self.metadata.lock().insert(metadata).clone())
+        *self.metadata.lock() = Some(ReadMetadata { provider: metadata.clone(), read_ms: now_ms() });
+        Ok(metadata)
     }
 
     /// A document counts only once the state has its signers, so that no restart and no other node starts the trust again.
@@ -174,7 +190,7 @@ impl SamlProvider {
             return Err(SignOnError::NoJourney);
         }
         let mut metadata = self.metadata().await?;
-        if self.log.view().state.parameters.effective(REQUIRE_SAML_DATES, None).is_some_and(|row| row.value == "true") {
+        if self.requires_dates() {
             metadata.keep_current_keys(now_ms()).map_err(ProviderError::from)?;
         }
         let verified = SamlResponse::decode(&form.response)

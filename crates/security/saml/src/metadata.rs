@@ -10,6 +10,7 @@ use ring::digest::{SHA256, digest};
 use x509_parser::parse_x509_certificate;
 
 use crate::documents::POST;
+use crate::response::in_ms;
 use crate::signature::verified;
 use crate::xml::{Element, METADATA, PROTOCOL, SIGNATURE, attribute, children, from_base64, parse, text};
 use crate::{SamlError, require};
@@ -24,8 +25,10 @@ pub struct IdentityProvider {
     pub login_url: String,
     /// The login page accepts a request only as a posted form.
     pub needs_post: bool,
-    /// The end of the certificate that lasts longest.
+    /// The end of the certificate that lasts longest, or of the document if that comes first.
     pub certified_until_ms: u64,
+    /// The earliest `validUntil` that covers the provider.
+    valid_until_ms: Option<u64>,
     pub(crate) keys: Vec<Vec<u8>>,
     certificates: Vec<ProviderCertificate>,
 }
@@ -77,8 +80,10 @@ impl IdentityProvider {
                 STANDARD.encode(&certificate.der)
             )
         };
+        let validity =
+            self.valid_until_ms.map(|end_ms| format!(" validUntil=\"{}\"", time_of(end_ms))).unwrap_or_default();
         format!(
-            "<EntityDescriptor xmlns=\"{METADATA}\" entityID=\"{}\">\n\
+            "<EntityDescriptor xmlns=\"{METADATA}\" entityID=\"{}\"{validity}>\n\
              <IDPSSODescriptor protocolSupportEnumeration=\"{PROTOCOL}\">\n{}\n\
              <SingleSignOnService Binding=\"{}\" Location=\"{}\"/>\n</IDPSSODescriptor>\n</EntityDescriptor>",
             escape(&self.entity_id),
@@ -88,8 +93,12 @@ impl IdentityProvider {
         )
     }
 
-    /// Drops the keys whose certificates are outside their dates. Fails if none remains.
+    /// Drops the keys whose certificates are outside their dates. Fails if none remains, or if the document has expired.
     pub fn keep_current_keys(&mut self, now_ms: u64) -> Result<(), SamlError> {
+        require(
+            self.valid_until_ms.is_none_or(|end_ms| now_ms <= end_ms),
+            "the metadata is past its validUntil (Access.requireSamlDates): store a current file, or give its address",
+        )?;
         let current = self.certificates.iter().filter(|one| one.valid_ms.contains(&now_ms));
         self.keys = current.map(|one| one.key.clone()).collect();
         require(
@@ -98,8 +107,14 @@ impl IdentityProvider {
         )
     }
 
-    /// Describes the first signing certificate that is outside its dates.
+    /// Describes the document or the first signing certificate that is outside its dates.
     pub fn date_warning(&self, now_ms: u64) -> Option<String> {
+        if let Some(end_ms) = self.valid_until_ms.filter(|end_ms| *end_ms < now_ms) {
+            let time = time_of(end_ms);
+            return Some(format!(
+                "the metadata expired at {time}, so it works only while Access.requireSamlDates is false"
+            ));
+        }
         let valid_ms =
             self.certificates.iter().map(|one| &one.valid_ms).find(|valid_ms| !valid_ms.contains(&now_ms))?;
         let (fault, at_ms) = if now_ms < *valid_ms.start() {
@@ -107,7 +122,7 @@ impl IdentityProvider {
         } else {
             ("expired at", valid_ms.end())
         };
-        let time = jiff::Timestamp::from_millisecond(at_ms.cast_signed()).unwrap_or(jiff::Timestamp::MAX);
+        let time = time_of(*at_ms);
         Some(format!(
             "a signing certificate {fault} {time}, so its key works only while Access.requireSamlDates is false"
         ))
@@ -168,13 +183,21 @@ impl IdentityProvider {
             .map(read_certificate)
             .collect::<Result<Vec<_>, _>>()?;
         let keys: Vec<_> = certificates.iter().map(|one| one.key.clone()).collect();
-        let certified_until_ms = certificates.iter().map(|one| *one.valid_ms.end()).max().unwrap_or(0);
+        let ends = role.ancestors().filter_map(|element| element.attribute("validUntil"));
+        // Earlier versions stored documents without reading this attribute.
+        let valid_until_ms = ends.filter_map(|end| in_ms(end).or_else(|_| in_ms(&format!("{end}Z"))).ok()).min();
+        let last_ms = certificates.iter().map(|one| *one.valid_ms.end()).max().unwrap_or(0);
+        let certified_until_ms = last_ms.min(valid_until_ms.unwrap_or(u64::MAX));
         require(
             (1..=KEYS_MAX).contains(&keys.len()),
             format_args!("the metadata must have 1 to {KEYS_MAX} signing certificates"),
         )?;
-        Ok(Self { entity_id, login_url, needs_post, certified_until_ms, keys, certificates })
+        Ok(Self { entity_id, login_url, needs_post, certified_until_ms, valid_until_ms, keys, certificates })
     }
+}
+
+fn time_of(at_ms: u64) -> jiff::Timestamp {
+    jiff::Timestamp::from_millisecond(at_ms.cast_signed()).unwrap_or(jiff::Timestamp::MAX)
 }
 
 fn key_hash(key: &[u8]) -> [u8; 32] {
@@ -186,11 +209,11 @@ fn key_hash(key: &[u8]) -> [u8; 32] {
 fn read_certificate(element: Element<'_>) -> Result<ProviderCertificate, SamlError> {
     let der = from_base64(&text(element), "a certificate")?;
     let (_, certificate) = parse_x509_certificate(&der).map_err(|_| SamlError::new("a certificate cannot be read"))?;
-    let in_ms = |seconds: i64| u64::try_from(seconds).unwrap_or(0) * 1000;
+    let to_ms = |seconds: i64| u64::try_from(seconds).unwrap_or(0) * 1000;
     let validity = certificate.validity();
     Ok(ProviderCertificate {
         der: der.clone(),
         key: certificate.public_key().subject_public_key.data.to_vec(),
-        valid_ms: in_ms(validity.not_before.timestamp())..=in_ms(validity.not_after.timestamp()),
+        valid_ms: to_ms(validity.not_before.timestamp())..=to_ms(validity.not_after.timestamp()),
     })
 }

@@ -172,7 +172,7 @@ fn session_end_ms(assertion: Element<'_>, now_ms: u64) -> Result<Option<u64>, Sa
     Ok(end_ms)
 }
 
-fn in_ms(text: &str) -> Result<u64, SamlError> {
+pub(crate) fn in_ms(text: &str) -> Result<u64, SamlError> {
     // The last day of 9999 stands for "never", and is beyond the range of `Timestamp`.
     let parsed = text.replacen("9999-12-", "9998-12-", 1).parse::<Timestamp>();
     let time = parsed.map_err(|_| SamlError::new(format!("this is no time with a zone: {text}")))?;

@@ -145,3 +145,13 @@ pub(super) fn check(files: &dyn HostFiles, user: &User, top: &str) -> Result<(),
     }
     if host::list(files, "/etc/pure-ftpd")?.is_empty() { Ok(()) } else { undecided("/etc/pure-ftpd may limit FTP") }
 }
+
+/// Whether vsftpd reports times in its own zone, which FTP cannot state.
+pub(super) fn reports_local_times(files: &dyn HostFiles) -> bool {
+    let is_on = |line: &str| {
+        line.trim().strip_prefix("use_localtime=").is_some_and(|value| value.starts_with(['Y', 'y', 'T', 't', '1']))
+    };
+    let mut texts =
+        ["/etc/vsftpd.conf", "/etc/vsftpd/vsftpd.conf"].into_iter().filter_map(|path| host::read(files, path).ok()?);
+    texts.any(|text| text.lines().any(is_on))
+}

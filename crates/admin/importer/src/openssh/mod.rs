@@ -170,6 +170,11 @@ fn check_other_protocols(
     {
         partner.block(&format!("{obstacle}: limit the account likewise, or take ftps out of its protocols"));
     }
+    if ftp_servers::reports_local_times(source.files) {
+        partner.finding.note(
+            "vsftpd has use_localtime, so its times would be wrong here: switch that off before you import or fetch files over FTPS",
+        );
+    }
 }
 
 fn report_sharing(partner: &mut Partner, layout: &Layout, owners: &[&str]) {

@@ -127,7 +127,7 @@ fn certificate_finding(
     let until_ms = metadata.certified_until_ms;
     let ends_soon = settings.metadata.is_some() && until_ms < now_ms + WARN_BEFORE_MS;
     let ending =
-        ends_soon.then(|| format!("the last certificate in its stored metadata ends at {}", from_ms(until_ms)));
+        ends_soon.then(|| format!("its stored metadata or the last certificate in it ends at {}", from_ms(until_ms)));
     let detail = metadata.date_warning(now_ms).or(ending)?;
     Some(warning(node, CHECK, format!("{name}: {detail}"), Some(remedy)))
 }

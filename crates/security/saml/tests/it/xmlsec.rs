@@ -256,3 +256,16 @@ fn a_key_is_current_only_within_the_dates_of_its_certificate() {
         assert_eq!(checked == provider, is_current);
     }
 }
+
+#[test]
+fn metadata_counts_only_until_its_own_end() {
+    let metadata = Signer::new("ec -pkeyopt ec_paramgen_curve:P-256").metadata();
+    let end_ms = IdentityProvider::parse(&metadata).unwrap().certified_until_ms - 60_000;
+    let end = jiff::Timestamp::from_millisecond(end_ms.cast_signed()).unwrap();
+    let provider =
+        IdentityProvider::parse(&metadata.replace("entityID=", &format!("validUntil=\"{end}\" entityID="))).unwrap();
+
+    assert_eq!(IdentityProvider::parse(&provider.short_metadata()).unwrap(), provider);
+    assert_eq!([end_ms, end_ms + 1].map(|now_ms| provider.clone().keep_current_keys(now_ms).is_ok()), [true, false]);
+    assert!(provider.date_warning(end_ms + 1).unwrap().starts_with("the metadata expired at"));
+}

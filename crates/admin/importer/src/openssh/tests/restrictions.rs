@@ -144,6 +144,13 @@ fn limits_of_an_ftp_server_are_found() {
 }
 
 #[test]
+fn local_times_of_vsftpd_are_noticed() {
+    for (line, expected) in [("use_localtime=YES", true), ("use_localtime=NO", false), ("#use_localtime=YES", false)] {
+        assert_eq!(ftp_servers::reports_local_times(&Host::new().with("/etc/vsftpd.conf", line)), expected, "{line}");
+    }
+}
+
+#[test]
 fn a_read_only_mount_takes_the_rights_to_change() {
     let rule = |folder: &str| json!([{"folder": folder, "rights": ["list", "read"]}]);
     for (fstab, expected) in [
