@@ -142,6 +142,25 @@ async fn a_message_behind_identical_ones_is_not_removed_unread() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_step_that_removes_nothing_finds_the_next_message_and_tests_a_plain_folder_once() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    let mailbox = monitor(&scene, "a1", &[Habit::FrozenTime, Habit::VanishesAtClosing]).await?;
+    mailbox.queue("box/a1", "a2");
+    let plain = monitor(&scene, "b1", &[]).await?;
+    for site in ["a1", "b1"] {
+        scene
+            .run(&format!("schedule set alice {site} --every 1m --paused --step 'fetch site={site} stable_for=0s'"))
+            .await?;
+        run(&scene, site).await?;
+    }
+    plain.put("box/b2", "b2");
+    run(&scene, "b1").await?;
+    assert_eq!(contents(&scene).await?, ["a1", "a2", "b1", "b2"]);
+    assert_eq!(plain.ledger().requests[&Operation::Open], 2 + 1);
+    Ok(())
+}
+
+#[tokio::test]
 async fn one_repeated_message_does_not_prove_a_folder() -> Result<()> {
     let scene = Scene::automated(1, &[]).await?;
     let mailbox = monitor(&scene, "a1", &[Habit::FrozenTime, Habit::VanishesAtClosing]).await?;

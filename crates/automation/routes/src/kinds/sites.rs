@@ -180,7 +180,7 @@ pub struct FetchStep {
     /// Move each file to this folder on the site instead of deleting it. Supports placeholders.
     #[schema(format = "site-folder-template")]
     pub move_to: Option<String>,
-    /// Remove files without first testing whether downloads consume them. Only for a server that is no mailbox.
+    /// Do not test with a second download whether downloads consume the files. Only for a server that is no mailbox.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub skip_second_read: bool,
     /// Fetch a file only when its marker exists next to it, such as `{name}.done`, `{stem}.ok` or `READY`. Markers are not fetched, but are

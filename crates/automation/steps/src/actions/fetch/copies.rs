@@ -84,10 +84,7 @@ fn sign_of_path(former: Option<&str>, path: &str, fate: RemoteFate, is_recursive
     if is_removed && !is_recursive {
         return None;
     }
-    let Some(former) = former else {
-        let may_be_daily = path.split(char::is_alphabetic).any(is_date);
-        return Some(if may_be_daily { CopySign::Possible } else { CopySign::Likely });
-    };
+    let Some(former) = former else { return Some(CopySign::Likely) };
     let folder = |path: &str| path.rsplit_once('/').unwrap_or_default().0.to_owned();
     let is_same_folder = folder(former) == folder(path);
     let is_namesake = former.rsplit('/').next() == path.rsplit('/').next();
@@ -251,7 +248,7 @@ mod tests {
             (Some("pay.csv"), "other.csv", Deleted, false, None),
             (Some("20270103/r-20270103.csv"), "20270104/r-20270104.csv", Missing, true, None),
             (None, "old/pay.csv", Missing, true, likely),
-            (None, "r-20270104.csv", Missing, true, Some(CopySign::Possible)),
+            (None, "r-20270104.csv", Missing, true, likely),
         ] {
             assert_eq!(sign_of_path(former, path, fate, is_recursive), sign, "{former:?} and {path}");
         }

@@ -4,6 +4,8 @@
 //! a file disappear, a removal has exposed another, or a listing has had a name twice. Identical messages can fake it, so it needs
 //! two files, and several downloads of the first. It ends with the day, and when a name is there directly after its removal.
 //!
+//! A step that removes nothing would overlook a next message with the same size and time. It tests its folder once, with one file.
+//!
 //! A server that encrypts each download fails the proof, so only `Delivery.whenInDoubt=ask` requires it of every folder.
 
 use flotilla_clock::now_ms;
@@ -21,9 +23,11 @@ use super::tally::Tally;
 
 pub(super) const UNCOMPARED: &str = "fetched, but not removed, because a mailbox may now show its next message; \
                                      if this is no mailbox, set `skip_second_read`. The second download failed: ";
+pub(super) const UNTESTED: &str = "fetched, but a mailbox may now show its next message; \
+                                   if this is no mailbox, set `skip_second_read`. The second download failed: ";
 pub(super) const EMPTY_SECOND_READ: &str = "it was empty";
-const DIFFERS: &str = "not removed: two downloads of one name in this folder have differed, and the second is held before its delivery. \
-                       For a mailbox, set the site's `ignore_times` instead of `deletes` or `move_to`, and release it. \
+const DIFFERS: &str = "left at the site: two downloads of one name in this folder have differed, and the second is held before its delivery. \
+                       For a mailbox, set the site's `ignore_times` instead of any `deletes` or `move_to`, and release it. \
                        If the server encrypts each download, set `skip_second_read`, and reject each held copy";
 const READ_TWICE: &str = "fetched; it disappeared after a second download with the same contents, which was not stored. \
                           In a mailbox, that was a second message: ask the partner how many were sent, \
@@ -39,6 +43,8 @@ enum FolderHabit {
     Mailbox,
     /// Two downloads were equal, or the second was refused, and the file was still there.
     KeepsFiles,
+    /// Like `KeepsFiles`, for steps that remove nothing. This proof lasts.
+    RepeatsFiles,
     /// Two downloads differed, and a file was still there. Only a person can tell a queue from a server that encrypts each download.
     VariesContents,
 }
@@ -75,6 +81,7 @@ impl Fetching<'_> {
         let word = match habit {
             FolderHabit::Mailbox => "mailbox",
             FolderHabit::KeepsFiles => "keeps",
+            FolderHabit::RepeatsFiles => "repeats",
             FolderHabit::VariesContents => "varies",
         };
         hash(&format!("{word} {} {}", self.address(), folder.to_lowercase()))
@@ -107,8 +114,13 @@ impl Fetching<'_> {
         self.has_habit(FolderHabit::Mailbox, path)
     }
 
-    fn tests_removals(&self, session: &Session, path: &str) -> bool {
-        self.removes()
+    /// Whether the step could miss a mailbox's next message, by removing it or by taking it for the stored one.
+    fn may_miss_message(&self, session: &Session) -> bool {
+        self.removes() || !(session.settings().ignore_times || self.run.work.event.route.passes_on())
+    }
+
+    fn tests_downloads(&self, session: &Session, path: &str) -> bool {
+        self.may_miss_message(session)
             && !self.step.skip_second_read
             && session.may_be_mailbox()
             && self.run.state().formats().has(Feature::OutsideServers)
@@ -129,7 +141,7 @@ impl Fetching<'_> {
     /// Leaves out the stored files of which each run could store another copy.
     pub(super) fn leave_varying_files(&self, session: &Session, chosen: &mut Vec<Chosen>, tally: &mut Tally) {
         let may_vary = |path: &str| {
-            self.tests_removals(session, path)
+            self.tests_downloads(session, path)
                 && self.known.row(path).is_some_and(|row| row.fate == RemoteFate::Present)
                 && self.has_habit(FolderHabit::VariesContents, path)
         };
@@ -167,7 +179,9 @@ impl Fetching<'_> {
                 && !self.has_habit(FolderHabit::KeepsFiles, &file.path)
                 && !is_next_message()
         };
-        let may_be_copy = self.removes()
+        let is_tested = self.removes() || is_second_read || self.has_habit(FolderHabit::VariesContents, &file.path);
+        let may_be_copy = is_tested
+            && self.may_miss_message(session)
             && session.may_be_mailbox()
             && !matches!(download.after, After::Gone)
             && (is_second_read || is_unproven());
@@ -221,7 +235,7 @@ impl Fetching<'_> {
         tally: &mut Tally,
     ) -> Result<Taken, Setback> {
         let Removal::Allowed(file) = &taken.removal else { return Ok(taken) };
-        if !self.tests_removals(session, &file.path) {
+        if !self.tests_downloads(session, &file.path) {
             return Ok(taken);
         }
         let postponed = Taken { blob: taken.blob, removal: Removal::Postponed };
@@ -231,13 +245,18 @@ impl Fetching<'_> {
         }
         let path = file.path.clone();
         let passes = self.passed_tests(&path);
-        if !self.is_in_mailbox(&path) && passes == PASSES_NEEDED {
+        let is_proven =
+            passes == PASSES_NEEDED || (!self.removes() && self.has_habit(FolderHabit::RepeatsFiles, &path));
+        // Without a time, each run compares the contents anyway.
+        let is_compared = !self.removes() && file.modified_ms.is_none();
+        if is_compared || (is_proven && !self.is_in_mailbox(&path)) {
             return Ok(taken);
         }
 
         // Empty messages are all equal, and prove nothing.
         let has_contents = self.latest_row(&path).is_some_and(|row| row.checksum != Some(hash("")));
-        let downloads = if passes == 0 && file.length <= LARGE_FILE_BYTES { FIRST_TEST_DOWNLOADS } else { 2 };
+        let is_first_removal = self.removes() && passes == 0 && file.length <= LARGE_FILE_BYTES;
+        let downloads = if is_first_removal { FIRST_TEST_DOWNLOADS } else { 2 };
         let mut latest = taken;
         for equal_downloads in 1..downloads {
             match self.read_again(session, latest, equal_downloads, tally).await? {
@@ -245,8 +264,10 @@ impl Fetching<'_> {
                 RepeatedRead::Decided(next) => return Ok(next),
             }
         }
-        if has_contents {
+        if has_contents && self.removes() {
             self.set_passed_tests(&path, PASSES_NEEDED.min(self.passed_tests(&path) + 1)).await?;
+        } else if has_contents {
+            self.note_habit(FolderHabit::RepeatsFiles, &path).await?;
         }
         tally.reread.push(path);
         Ok(latest)
@@ -282,7 +303,11 @@ impl Fetching<'_> {
         // A next message would have been readable, and had contents.
         if !is_mailbox && matches!(&next, Err(Setback::Site(SiteError::Refused(_) | SiteError::Missing(_)))) {
             self.note_downloads(tally).await?;
-            self.set_passed_tests(&file.path, PASSES_NEEDED).await?;
+            if self.removes() {
+                self.set_passed_tests(&file.path, PASSES_NEEDED).await?;
+            } else {
+                self.note_habit(FolderHabit::RepeatsFiles, &file.path).await?;
+            }
             return Ok(RepeatedRead::Decided(taken));
         }
         let Some(mut next) = next? else { return Ok(postponed) };

@@ -12,7 +12,7 @@ use futures::future::join_all;
 use super::super::StepFailure;
 use super::Fetching;
 use super::choice::Chosen;
-use super::mailboxes::UNCOMPARED;
+use super::mailboxes::{UNCOMPARED, UNTESTED};
 use super::one_file::{Removal, Setback, Taken};
 use super::tally::Tally;
 
@@ -65,7 +65,8 @@ impl Fetching<'_> {
                 if one.is_repeated { Ok(taken) } else { Box::pin(self.confirm_removal(session, taken, tally)).await };
             match confirmed {
                 Ok(taken) => tasks.extend(self.task_for(one, taken, waiting, tally)),
-                Err(setback) => self.count(setback, &one.file.path, UNCOMPARED, tally).await?,
+                Err(setback) if self.removes() => self.count(setback, &one.file.path, UNCOMPARED, tally).await?,
+                Err(setback) => self.count(setback, &one.file.path, UNTESTED, tally).await?,
             }
         }
         let results = join_all(tasks.iter().map(|task| self.try_task(session, task))).await;

@@ -46,8 +46,9 @@ impl StepRun<'_> {
         }
         let risks = FetchRisks {
             hides_writers: session.hides_writers(),
-            // The kinds of site that show no writers have no ETags either.
-            relies_on_times: session.hides_writers() && !session.settings().ignore_times,
+            relies_on_times: session.may_be_mailbox()
+                && !session.settings().ignore_times
+                && (step.skip_second_read || !self.state().parameters.asks_when_in_doubt()),
             may_end_early: session.settings().skip_size || session.settings().ignore_times,
             may_enter_links: step.recursive && (session.is_ftp_tree() || session.hides_links()),
             has_neighbours: fetching.known.sources.neighbours.iter().any(|place| !place.is_paused),
