@@ -177,6 +177,7 @@ impl DelimiterSearch {
         }
         if let Some(position) = self.first_entry.or(self.first_note) {
             remarks.add(RowRemark::PossibleOtherDelimiter, position);
+            remarks.doubts_total |= self.first_entry.is_some() || !wanted.takes_all_rows;
         }
         Ok(())
     }

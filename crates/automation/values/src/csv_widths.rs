@@ -160,10 +160,10 @@ impl WidthSearch {
         // If all entries are split alike, none is wider.
         let split = self.split.filter(|_| !self.has_second_figure).map(|position| (position, ReadProblem::SplitAmount));
         let Some((position, problem)) = wider.or(self.evident.clone()).or(split) else {
-            self.split
-                .or(self.doubtful)
-                .into_iter()
-                .for_each(|position| remarks.add(RowRemark::PossiblySplit, position));
+            if let Some(position) = self.split.or(self.doubtful) {
+                remarks.add(RowRemark::PossiblySplit, position);
+                remarks.doubts_total = true;
+            }
             return Ok(());
         };
         if !remarks.is_lenient {

@@ -24,6 +24,8 @@ pub(crate) enum RowRemark {
 pub struct RowRemarks {
     rows: BTreeMap<RowRemark, (ReadPosition, ReadPosition)>,
     pub(crate) is_lenient: bool,
+    /// A remark leaves open whether a sum or count has all its rows and digits.
+    pub(crate) doubts_total: bool,
     /// The rows of each sum, if the caller sets this before the reading.
     pub summed: Option<SummedRows>,
 }
@@ -32,6 +34,11 @@ impl RowRemarks {
     /// A row that only resembles a balance or several records then gets a remark, and does not fail the file.
     pub fn lenient() -> Self {
         Self { is_lenient: true, ..Self::default() }
+    }
+
+    /// Whether a person must look at the file before its values decide anything.
+    pub fn needs_decision(&self) -> bool {
+        self.doubts_total && !self.is_lenient
     }
 
     pub(crate) fn add(&mut self, remark: RowRemark, position: ReadPosition) {

@@ -10,13 +10,22 @@ use flotilla_routes::{
 use flotilla_values::{ReadError, Reading, RowRemarks, SummedRows};
 
 use super::faults::Classified;
-use super::{Report, StepFailure, StepRun, settings_of};
+use super::{Report, StepFailure, StepRun, listed, settings_of};
+
+#[derive(Default)]
+struct FoundValues {
+    found: Vec<NamedValues>,
+    /// One for each file that has any.
+    remarks: Vec<String>,
+    /// The remarks about which a person must decide.
+    doubts: Vec<String>,
+}
 
 impl StepRun<'_> {
     /// Repeating the step stores the same values again.
     pub(super) async fn read_values(&self, step: &ReadStep) -> Report {
         let is_implied = self.work.event.implies_values_of(self.index as usize);
-        let (found, remarks) = match step.reader().map_err(StepFailure::permanent)? {
+        let FoundValues { found, remarks, doubts } = match step.reader().map_err(StepFailure::permanent)? {
             ValueReader::Contents(reading) => self.values_in_contents(reading).await?,
             ValueReader::Name(regex) => {
                 let found = match self.files.as_slice() {
@@ -24,7 +33,7 @@ impl StepRun<'_> {
                     _ => self.computed(move |_, values| Ok(values_in_names(&regex, values.files))).await?,
                 };
                 match found {
-                    Ok(found) => (found, Vec::new()),
+                    Ok(found) => FoundValues { found, ..FoundValues::default() },
                     // After another step, the name may be one that the route has given.
                     Err(error) => {
                         let fault = is_implied.then_some(FileFault::UnexpectedName);
@@ -36,6 +45,14 @@ impl StepRun<'_> {
         if !is_implied {
             self.change(RunChange::SetValues(self.lookups.with_found(&self.files, &found))).await?;
         }
+        if !doubts.is_empty() {
+            let reason = format!(
+                "a sum or count may be incomplete: {}. Release the file if its values are right. \
+                 If such rows are usual, add |all-rows to the value, and choose its rows with a condition",
+                listed(doubts.iter())
+            );
+            return self.hold_for(reason).await;
+        }
         // Remarks come first, because long reports are truncated.
         let remarks = match remarks.as_slice() {
             [] => String::new(),
@@ -45,13 +62,13 @@ impl StepRun<'_> {
         Ok(format!("{remarks}read {}", values_in_words(&self.files, &found)))
     }
 
-    /// Also returns the remarks of each file that has any.
-    async fn values_in_contents(&self, reading: Reading) -> Result<(Vec<NamedValues>, Vec<String>), StepFailure> {
+    async fn values_in_contents(&self, reading: Reading) -> Result<FoundValues, StepFailure> {
         let is_strict = self.state().parameters.asks_when_in_doubt();
         let is_test = self.steps.test_store.is_some();
         self.make(move |files, _| {
             let mut found = Vec::new();
             let mut remarks = Vec::new();
+            let mut doubts = Vec::new();
             for mut input in files {
                 let mut of_file = if is_strict { RowRemarks::default() } else { RowRemarks::lenient() };
                 of_file.summed = is_test.then(SummedRows::default);
@@ -64,10 +81,12 @@ impl StepRun<'_> {
                 let summed = of_file.summed.as_ref().and_then(SummedRows::in_words);
                 let parts: Vec<_> = of_file.in_words().into_iter().chain(summed).collect();
                 if !parts.is_empty() {
-                    remarks.push(format!("{} (in {})", parts.join("; "), input.file.path.file_name()));
+                    let remark = format!("{} (in {})", parts.join("; "), input.file.path.file_name());
+                    doubts.extend(of_file.needs_decision().then(|| remark.clone()));
+                    remarks.push(remark);
                 }
             }
-            Ok((found, remarks))
+            Ok(FoundValues { found, remarks, doubts })
         })
         .await
     }

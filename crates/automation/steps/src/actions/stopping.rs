@@ -16,7 +16,12 @@ pub(super) struct AnnouncedRun {
 
 impl StepRun<'_> {
     pub(super) async fn hold(&self, step: &HoldStep) -> Report {
-        let request = HoldRequest { reason: self.filled_reason(&step.reason), earlier: None, repeats_step: false };
+        self.hold_for(self.filled_reason(&step.reason)).await
+    }
+
+    /// Holds the run. A release continues with the next step.
+    pub(super) async fn hold_for(&self, reason: String) -> Report {
+        let request = HoldRequest { reason, earlier: None, repeats_step: false };
         self.change(RunChange::Hold(request)).await?;
         // Without a hold, the run belongs to another attempt by now, and the next step must not start.
         self.state()
