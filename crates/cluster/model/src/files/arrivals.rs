@@ -81,9 +81,12 @@ pub(super) fn arrive_moved(state: &mut State, arrival: &Arrival<'_>, routing: Ro
     let is_new = matches!(routing, Routing::NewTransfer { .. });
     let event = start_route(state, arrival, routing);
     crate::recovery::note_repeated_upload(state, arrival);
+    let place = || WorkFile { account: arrival.account.clone(), file: file.subject(arrival.path.clone()) };
+    if arrival.way == WayIn::Publish && !is_new && state.parameters.asks_when_in_doubt() {
+        crate::outcomes::note_place(state, &place());
+    }
     if matches!(arrival.way, WayIn::Rename | WayIn::Copy) {
-        let place = WorkFile { account: arrival.account.clone(), file: file.subject(arrival.path.clone()) };
-        crate::outcomes::note_place(state, &place);
+        crate::outcomes::note_place(state, &place());
         if event.is_none() && arrival.run.is_none() {
             crate::reconciliation::note_new_name(state, account, path, file.transfer);
         }

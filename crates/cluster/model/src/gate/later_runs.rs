@@ -50,7 +50,11 @@ pub(crate) fn gets_copies(state: &State, account: &AccountName, receiver: &str) 
 }
 
 /// Whether a step has sent, published or moved the file to a destination. A copy or a call may be only a backup or an announcement.
+/// So may any delivery, which is why a cluster that asks when in doubt takes none as final.
 fn has_final_delivery(state: &State, account: &AccountName, file: TransferId) -> bool {
+    if state.parameters.asks_when_in_doubt() {
+        return false;
+    }
     state.gate.records_of(file).any(|(key, _)| match &key.recipient {
         Recipient::Site(_) => true,
         Recipient::Account(receiver) => !gets_copies(state, account, receiver),

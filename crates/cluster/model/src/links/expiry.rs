@@ -8,15 +8,18 @@ use crate::{Feature, GrantId, State};
 pub(crate) fn report_unused(state: &mut State, id: GrantId, grant: &Grant) {
     let Some(link) = grant.link().filter(|link| matches!(link.maker, LinkMaker::Run(_))) else { return };
     let mut lines = Vec::new();
+    let mut unused = Vec::new();
     for file in link.files().iter().filter(|one| one.downloads == 0).map(|one| &one.file) {
         let is_stored = state.has_live_contents(file.blob);
         let remedy = if is_stored { "" } else { ", which may no longer be stored, except in the archive" };
         lines.push(format!("- {}, number {}{remedy}", file.path, file.transfer));
+        unused.push(file.transfer);
     }
     if lines.is_empty() || !state.formats().has(Feature::BalancedDays) {
         return;
     }
 
+    state.note_unused_link(unused);
     let body = format!(
         "Link {id} has expired, and {} has not downloaded these files of {}:\n\n{}\n\n\
          To make a new link, run 'flotilla transfer resubmit' with a file's number.\n\

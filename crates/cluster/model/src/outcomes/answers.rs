@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::successors::{forget_ended_successors, senders_of};
 use super::watch::{FileOutcome, OutcomeWatch, watch_of_answer, watches_of};
 use crate::holds::{self, HoldRequest};
 use crate::ids::{EventId, TransferId};
@@ -80,7 +81,7 @@ pub(crate) fn current_answer_route(state: &State, event: &EventRecord) -> Option
 /// `None` if no answer route applies to the file, or if nothing is going to process it.
 fn new_watch(state: &State, id: TransferId, run: Option<EventId>) -> Option<OutcomeWatch> {
     let transfer = state.transfers.get(&id).filter(|row| row.marked_as().is_none())?;
-    let crate::Transfer { account, path, blob, length, sha256, protocol, .. } = transfer;
+    let crate::Transfer { account, path, protocol, .. } = transfer;
     let applies = |route: &Route| {
         let properties = state.file(account, path).map_or(&None, |file| &file.properties);
         let is_met = match route.steps.first() {
@@ -93,10 +94,27 @@ fn new_watch(state: &State, id: TransferId, run: Option<EventId>) -> Option<Outc
         .filter(|(_, route)| is_answer_route(&route.steps) && applies(route))
         .map(|(kind, _)| kind.to_owned())
         .collect();
-    if kinds.is_empty() {
-        return None;
-    }
-    let file = FileSubject { path: path.clone(), blob: *blob, length: *length, sha256: *sha256, transfer: id };
+    if kinds.is_empty() { None } else { watch_with(state, transfer, run, kinds) }
+}
+
+/// The row of a file that has just arrived, even if no answer route applies to it.
+pub(super) fn watch_without_answers(state: &State, id: TransferId) -> Option<OutcomeWatch> {
+    let transfer = state.transfers.get(&id)?;
+    let mut row =
+        watch_of_sender(state, id).cloned().or_else(|| watch_with(state, transfer, transfer.event, Vec::new()))?;
+    row.work.runs.extend(transfer.event.map(|run| (run, true)));
+    Some(row)
+}
+
+/// `None` if nothing is going to process the file. `kinds` are its answer routes.
+fn watch_with(
+    state: &State,
+    transfer: &crate::Transfer,
+    run: Option<EventId>,
+    kinds: Vec<String>,
+) -> Option<OutcomeWatch> {
+    let crate::Transfer { id, account, path, blob, length, sha256, .. } = transfer;
+    let file = FileSubject { path: path.clone(), blob: *blob, length: *length, sha256: *sha256, transfer: *id };
     let place = WorkFile { account: account.clone(), file };
     if run.is_none() && transfer.mark().is_none() && !super::facts::has_later_run(state, &place, None) {
         return None;
@@ -111,7 +129,7 @@ fn new_watch(state: &State, id: TransferId, run: Option<EventId>) -> Option<Outc
     let mut row = OutcomeWatch::new(place, state.clock_ms(), transfer.node);
     row.answers.routes = kinds;
     // An earlier file may have got such a name in the lost period too.
-    row.answers.is_inherited = crate::recovery::lost_period(state).is_some_and(|lost| lost.may_hide_run_of(state, id));
+    row.answers.is_inherited = crate::recovery::lost_period(state).is_some_and(|lost| lost.may_hide_run_of(state, *id));
     Some(row)
 }
 
@@ -122,6 +140,9 @@ fn watch_of_sender(state: &State, file: TransferId) -> Option<&OutcomeWatch> {
 /// Begins to watch a file that has got its final name, or adds a run to its row.
 pub(crate) fn watch_arrival(state: &mut State, file: TransferId, run: Option<EventId>) {
     let Some(mut row) = watch_of_sender(state, file).cloned().or_else(|| new_watch(state, file, run)) else { return };
+    if run.is_some() {
+        forget_ended_successors(state, &mut row);
+    }
     row.work.runs.extend(run.map(|run| (run, true)));
     row.due_ms = 0;
     state.runs.watches.insert(row.key(), row);
@@ -168,8 +189,10 @@ pub(crate) fn hold_after_rejection(state: &mut State, run: EventId) {
     let files = state.queue.events().get(&run).map(|event| crate::transfers::transfers_of_run(state, event));
     for file in files.unwrap_or_default() {
         let Some(row) = watch_of_sender(state, file) else { continue };
-        let was_rejected = row.answers.outcomes.contains(&FileOutcome::Rejected)
-            && route_for(state, &row.account, &row.answers.routes, FileOutcome::Rejected).is_some();
+        let was_rejected = std::iter::once(row).chain(senders_of(state, row)).any(|row| {
+            row.answers.outcomes.contains(&FileOutcome::Rejected)
+                && route_for(state, &row.account, &row.answers.routes, FileOutcome::Rejected).is_some()
+        });
         watch_arrival(state, file, Some(run));
         if was_rejected && state.runs.hold(run).is_none() {
             let reason = format!(

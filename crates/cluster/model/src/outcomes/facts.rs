@@ -168,7 +168,7 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
     let is_past = steps.last().is_some_and(|(last, _)| is_completed || *last < state.runs.open_step(event));
     let only_processes = is_completed && passing_steps(&event.route.steps).next().is_none();
     // A webhook or a copy may only announce a file that a schedule is going to send.
-    let is_last_run = steps.iter().any(|(_, step)| matches!(step.kind(), "send" | "publish") || step.is_move());
+    let has_sent = steps.iter().any(|(_, step)| matches!(step.kind(), "send" | "publish") || step.is_move());
     let finished = transfers::delivered_files(state, event);
     // The end of another run may have taken this name from the places of a resubmitted file.
     let own_place = event.file().map(|file| WorkFile { account: event.account.clone(), file: file.clone() });
@@ -191,6 +191,13 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
             let route = is_completed.then_some(&*event.route);
             let waits = |one: &WorkFile| is_awaited_after(state, one, route) || is_left_to_schedule(state, event, one);
             let has_open_part = gate::has_waiting_part(state, *file) || in_other_runs.contains(file);
+            // A delivery may have been only a backup, or have gone to an account that has yet to judge the file.
+            let is_passed_on = |one: &WorkFile| {
+                state.parameters.asks_when_in_doubt()
+                    && is_awaited(state, one)
+                    && state.awaits_further_delivery(one, &event.route)
+            };
+            let is_last_run = has_sent && !row.work.places.iter().any(is_passed_on);
             let is_final = (is_last_run || !row.work.places.iter().any(waits)) && !has_open_part;
             let is_skipped = state.transfer(*file).is_some_and(|transfer| transfer.marked_as().is_some());
             row.work.is_delivered |= is_done && is_final && !is_skipped;

@@ -78,7 +78,9 @@ impl OutcomeWatch {
             // The new site has had this row, and has given its last answer.
             late.answers = OwedAnswers::default();
         }
-        (!late.answers.routes.is_empty() || !late.notified.is_empty()).then_some(late)
+        let is_needed =
+            !late.answers.routes.is_empty() || !late.notified.is_empty() || !late.succession.senders.is_empty();
+        is_needed.then_some(late)
     }
 
     fn merged_with(&self, late: &Self, state: &State) -> Self {
@@ -87,6 +89,7 @@ impl OutcomeWatch {
         row.work.runs.extend(&late.work.runs);
         row.work.is_delivered |= late.work.is_delivered;
         row.work.may_have_left |= late.work.may_have_left;
+        row.succession.merge(&late.succession);
         let awaited = late.work.places.iter().filter(|one| {
             !self.work.places.contains(one)
                 && crate::routes::wait_for_run(state, &one.account, &one.file.path).is_some()

@@ -9,6 +9,7 @@
 //! | `mails` | the mail that follows one about a hold or a failure |
 //! | `answer_notices` | the same mail about a held or failed answer |
 //! | `corrections` | the outcome after a late AS2 refusal |
+//! | `successors` | the outcome in the account to which a file was published |
 //! | `late` | the rows of an old site in a restore of late files |
 
 mod answer_notices;
@@ -18,6 +19,7 @@ mod facts;
 mod late;
 mod mails;
 mod settling;
+mod successors;
 mod watch;
 
 pub use crate::routes::is_answer_route;

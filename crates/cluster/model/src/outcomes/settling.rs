@@ -1,10 +1,13 @@
 //! Derives the outcome of a file from its facts. This happens after a command, because one command may end a run and start the next.
 
+use std::collections::VecDeque;
+
 use super::answer_notices::{note_disproved_answer, queue_answer_mails};
 use super::answers::start_next_answer;
 use super::corrections::{awaits_receipt, follow_refusal};
 use super::facts::is_awaited;
 use super::mails::{is_being_sent, queue_closing_mails};
+use super::successors::{outcome_of_successors, tell_senders};
 use super::watch::{FileOutcome, OutcomeKey, OutcomeWatch, WatchTerm, watches_of};
 use crate::ids::TransferId;
 use crate::runs::WorkFile;
@@ -73,6 +76,8 @@ fn final_outcome(state: &State, row: &OutcomeWatch) -> Option<FileOutcome> {
         None
     } else if row.is_accepted() {
         Some(FileOutcome::Accepted)
+    } else if row.work.is_delivered && row.succession.unaccepted > 0 {
+        outcome_of_successors(state, row)
     } else if row.work.places.iter().any(|one| can_be_selected(state, one))
         || (gate::has_waiting_part(state, file) && !state.gate.has_bar(file))
     {
@@ -104,8 +109,8 @@ fn may_be_downloading(state: &State, file: TransferId) -> bool {
         && last_ms.is_some_and(|at_ms| state.clock_ms() < at_ms.saturating_add(DOWNLOAD_MS))
 }
 
-/// Starts the file's next answer. Returns the outcome if a closing mail is due.
-fn examine(state: &mut State, key: &OutcomeKey) -> Option<FileOutcome> {
+/// Starts the file's next answer, and adds the rows that wait for it to `due`. Returns the outcome if a closing mail is due.
+fn examine(state: &mut State, key: &OutcomeKey, due: &mut VecDeque<OutcomeKey>) -> Option<FileOutcome> {
     let mut row = state.runs.watches.get(key)?.clone();
     if !state.partners.accounts().contains(&row.account)
         || partners::check_same_account(state, &row.account, row.since_ms).is_err()
@@ -131,6 +136,7 @@ fn examine(state: &mut State, key: &OutcomeKey) -> Option<FileOutcome> {
         row.answers.add(FileOutcome::Failed);
     }
     row.answers.is_closed = end.is_some();
+    due.extend(tell_senders(state, &mut row, end));
     start_next_answer(state, &mut row);
     queue_answer_mails(state, &mut row);
 
@@ -147,7 +153,9 @@ fn examine(state: &mut State, key: &OutcomeKey) -> Option<FileOutcome> {
             || state.contents.has_contents(row.file.blob)
     };
     let may_return = may_change
-        && !(row.answers.routes.is_empty() && row.answers.corrections.told.is_empty())
+        && !(row.answers.routes.is_empty()
+            && row.answers.corrections.told.is_empty()
+            && row.succession.senders.is_empty())
         && !state.history.is_erased_at(&row.account, row.since_ms);
     let pause_ms = if owes_mail || row.answers.notices.owes_mail() || (owes_answer && row.answers.event.is_none()) {
         RETRY_MS
@@ -173,7 +181,13 @@ pub(crate) fn settle(state: &mut State, is_tick: bool) {
     }
     let until_ms = if is_tick { state.clock_ms() } else { 0 };
     let due = state.runs.watches.by_term().take_while(|(term, _)| **term <= WatchTerm::DueMs(until_ms));
-    let keys: Vec<_> = due.take(EXAMINED_MAX).map(|(_, key)| key.clone()).collect();
-    let ended: Vec<_> = keys.into_iter().filter_map(|key| examine(state, &key).map(|end| (key, end))).collect();
+    let mut due: VecDeque<_> = due.take(EXAMINED_MAX).map(|(_, key)| key.clone()).collect();
+    let mut ended: Vec<(OutcomeKey, FileOutcome)> = Vec::new();
+    for _ in 0..EXAMINED_MAX {
+        let Some(key) = due.pop_front() else { break };
+        ended.retain(|(known, _)| *known != key);
+        let end = examine(state, &key, &mut due);
+        ended.extend(end.map(|end| (key, end)));
+    }
     queue_closing_mails(state, &ended);
 }

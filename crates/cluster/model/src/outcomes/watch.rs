@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::answer_notices::AnswerNotices;
 use super::corrections::OutcomeCorrections;
 use super::mails::NotifiedPerson;
+use super::successors::Succession;
 use crate::correction::Correction;
 use crate::ids::{EventId, NodeId, TransferId};
 use crate::indexed_table::IndexedRow;
@@ -23,6 +24,8 @@ pub(crate) type OutcomeKey = (TransferId, AccountName);
 pub(crate) enum WatchTerm {
     DueMs(u64),
     OpenAnswer(EventId),
+    /// The transfer that waits for this row's outcome.
+    OpenSuccessor(TransferId),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -98,6 +101,8 @@ pub(crate) struct OutcomeWatch {
     pub(super) notified: BTreeSet<NotifiedPerson>,
     /// The last event that has told them.
     pub(super) mail: Option<EventId>,
+    #[serde(default, skip_serializing_if = "crate::named::is_default")]
+    pub(super) succession: Succession,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -178,11 +183,12 @@ impl OutcomeWatch {
             answers: OwedAnswers::default(),
             notified: BTreeSet::new(),
             mail: None,
+            succession: Succession::default(),
         }
     }
 
     pub(super) fn is_accepted(&self) -> bool {
-        self.work.is_delivered && !self.answers.corrections.is_refused
+        self.work.is_delivered && !self.answers.corrections.is_refused && self.succession.unaccepted == 0
     }
 
     pub(super) fn key(&self) -> OutcomeKey {
@@ -205,7 +211,10 @@ impl IndexedRow for OutcomeWatch {
     type Term = WatchTerm;
 
     fn terms(&self) -> impl Iterator<Item = Self::Term> {
-        std::iter::once(WatchTerm::DueMs(self.due_ms)).chain(self.answers.event.map(WatchTerm::OpenAnswer))
+        let senders = self.succession.senders.iter().filter(|_| !self.answers.is_closed);
+        std::iter::once(WatchTerm::DueMs(self.due_ms))
+            .chain(self.answers.event.map(WatchTerm::OpenAnswer))
+            .chain(senders.copied().map(WatchTerm::OpenSuccessor))
     }
 }
 

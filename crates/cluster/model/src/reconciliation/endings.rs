@@ -279,6 +279,15 @@ pub(crate) fn note_lost_selections(state: &mut State, run: EventId, files: Vec<T
     end(state, files, Affected::RunAndWaiting(run), ClosureKind::Deleted, DELETED);
 }
 
+impl State {
+    /// Records that a link to these files has expired before their download.
+    pub(crate) fn note_unused_link(&mut self, files: Vec<TransferId>) {
+        if is_recording(self) {
+            record(self, vec![(files, FactKind::LinkUnused)]);
+        }
+    }
+}
+
 pub(crate) fn note_part(state: &mut State, file: TransferId, news: PartNews) {
     if is_recording(state) {
         record(state, vec![(vec![file], FactKind::Part(news))]);

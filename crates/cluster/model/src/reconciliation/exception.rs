@@ -50,6 +50,8 @@ pub enum ExceptionKind {
     Cancelled,
     Deleted,
     Skipped,
+    /// A link has expired before its recipient downloaded the file.
+    NotDownloaded,
     /// A person has answered an unknown outcome.
     Settled,
     /// The row lacks its facts.
@@ -81,6 +83,7 @@ impl ExceptionKind {
             Self::Cancelled => ("cancelled", "Cancelled"),
             Self::Deleted => ("deleted", "Deleted"),
             Self::Skipped => ("skipped", "Skipped"),
+            Self::NotDownloaded => ("not-downloaded", "Not downloaded"),
             Self::Settled => ("settled", "Settled"),
             Self::Unrecorded => ("unrecorded", "Not recorded"),
         }

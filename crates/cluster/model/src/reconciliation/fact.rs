@@ -61,6 +61,8 @@ pub(super) enum FactKind {
     Downloaded,
     Part(PartNews),
     Contested(Box<Contest>),
+    /// A link has expired before its recipient downloaded the file.
+    LinkUnused,
 }
 
 /// A change among the parts of an archive that later runs take one by one.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::addressee::Addressee;
 use super::endings::end_facts;
 use super::fact::{Affected, ClosureKind, DeliveryPlan, FactKind, Occasion, WorkPhase};
+use super::ledger::FileLedger;
 use super::recording::{fact_now, is_recording, record};
 use super::shares::with_share;
 use super::values::values_of_name;
@@ -69,6 +70,26 @@ impl<'a> LaterRuns<'a> {
         let taking = self.0.iter().filter(|(route, _)| paths.iter().any(|path| route.takes(path)));
         let all: BTreeSet<_> = taking.flat_map(|(_, destinations)| destinations).collect();
         all.into_iter().cloned().collect()
+    }
+}
+
+impl State {
+    /// Whether a later run that is no clean-up is going to take this name of a guarded file to a destination that lacks it.
+    /// `finished` has just done its own work on the file.
+    pub(crate) fn awaits_further_delivery(&self, one: &WorkFile, finished: &Route) -> bool {
+        let WorkFile { account, file } = one;
+        let Some(row) = self.transfer(file.transfer) else { return false };
+        let ledger = FileLedger::of(row.facts(), u64::MAX);
+        let is_lacking =
+            |to: &Addressee| !ledger.obligations.iter().any(|one| one.is_delivered() && one.destination == to);
+        let staged = crate::gate::routes_after_staging(self, account, &file.path, file.transfer);
+        LaterRuns::of(self, account).0.iter().any(|(route, destinations)| {
+            let is_direct = route.takes(&file.path) && (route.has_guard() || self.gate.is_guarded(file.transfer));
+            (is_direct || staged.contains(route))
+                && route.steps != finished.steps
+                && !route.only_takes_old_files()
+                && (destinations.is_empty() || destinations.iter().any(is_lacking))
+        })
     }
 }
 

@@ -140,6 +140,7 @@ impl Reconciler {
         self.check_completeness(row, &facts);
         let ledger = FileLedger::of(&facts, until_ms);
         self.list_late_refusals(row, &facts, &ledger);
+        self.list_unused_links(row, &facts, &ledger);
         let contests = self.list_contests(row, &facts, &ledger);
         let is_counted = |one: &&Obligation<'_>| {
             // A needless delivery appears only if an earlier period has shown it as open.
@@ -170,6 +171,11 @@ impl Reconciler {
                 let mut exception = Exception { has_arrived, ..self.exception(row, one, kind) };
                 if is_stopped_repetition(&ledger, one) {
                     exception.reason.push_str("; this was a repetition, and the destination has the file");
+                }
+                if kind == ExceptionKind::DeliveredAgain && ledger.repeats_only_vouched_copies(one) {
+                    exception.reason.push_str(
+                        "; only a person had confirmed the earlier delivery, so this may be the receiver's first copy",
+                    );
                 }
                 self.list(exception);
             }
@@ -224,6 +230,18 @@ impl Reconciler {
                 let exception = self.exception(row, one, ExceptionKind::Unexplained);
                 self.list(Exception { at_ms: fact.at_ms, reason: LATE_REFUSAL.to_owned(), decided: None, ..exception });
             }
+        }
+    }
+
+    fn list_unused_links(&mut self, row: &Transfer, facts: &[Fact], ledger: &FileLedger<'_>) {
+        let period = self.scope.since_ms..self.scope.until_ms;
+        for fact in facts.iter().filter(|fact| fact.kind == FactKind::LinkUnused && period.contains(&fact.at_ms)) {
+            let linked = ledger.obligations.iter().rfind(|one| *one.destination == Addressee::Links);
+            let Some(one) = linked.filter(|one| self.scope.shows(one)) else { continue };
+            let reason =
+                "a link has expired before its recipient downloaded the file: resubmit the file for a new link";
+            let exception = self.exception(row, one, ExceptionKind::NotDownloaded);
+            self.list(Exception { at_ms: fact.at_ms, reason: reason.to_owned(), decided: None, ..exception });
         }
     }
 

@@ -204,6 +204,7 @@ impl Transfer {
             FactKind::SideFile(_) | FactKind::HoldMail(_) => {
                 self.facts().len() < FACTS_MAX / 2 && self.facts().iter().all(|known| known.kind != fact.kind)
             }
+            FactKind::LinkUnused => self.facts().len() < FACTS_MAX / 2 && self.facts().last() != Some(fact),
             FactKind::Split | FactKind::Contested(_) => self.facts().iter().all(|known| known.kind != fact.kind),
             FactKind::Read(new) => {
                 let latest = self.readings(u64::MAX).next_back();

@@ -94,6 +94,7 @@ impl Transfer {
                 | FactKind::Part(_)
                 | FactKind::Denied(_)
                 | FactKind::Split
+                | FactKind::LinkUnused
                 | FactKind::Truncated { .. } => true,
             });
             for fact in &mut notes.facts {

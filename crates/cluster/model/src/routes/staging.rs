@@ -144,10 +144,10 @@ impl Route {
         taking.flat_map(|course| course.others.into_iter().chain(course.present)).collect()
     }
 
-    /// Whether the route is a schedule in which each `select` waits for days. A paying one may wait for minutes or hours.
+    /// Whether the route is a clean-up: a schedule without a guard, in which each `select` waits for days.
     pub(crate) fn only_takes_old_files(&self) -> bool {
         let mut selections = self.steps.iter().filter(|step| step.kind() == "select").peekable();
-        selections.peek().is_some() && selections.all(waits_for_days)
+        selections.peek().is_some() && selections.all(waits_for_days) && !self.has_guard()
     }
 
     fn selections_of(&self, place: &ExpectedPlace) -> impl Iterator<Item = usize> {
@@ -156,7 +156,7 @@ impl Route {
 
     /// The places where this route prepares a file, each with the file's past by then.
     fn prepared_places(&self, state: &State, place: &ExpectedPlace, past: FilePast) -> Vec<(ExpectedPlace, FilePast)> {
-        let cleans_up = |index: usize| past.has_left && waits_for_days(&self.steps[index]);
+        let cleans_up = |index: usize| past.has_left && waits_for_days(&self.steps[index]) && !self.has_guard();
         let preparing =
             self.selections_of(place).filter(|index| !self.delivers_after(state, *index) && !cleans_up(*index));
         let places = preparing.flat_map(|index| self.places_after(index, place));
@@ -186,7 +186,10 @@ impl Route {
                     };
                     let delivers =
                         route.selections_of(&place).any(|index| route.delivers_after(state, index) || shares(index));
-                    delivering.extend((delivers && (past.is_guarded || route.has_guard())).then_some(route));
+                    let only_archives = past.has_left && route.only_takes_old_files();
+                    delivering.extend(
+                        (delivers && !only_archives && (past.is_guarded || route.has_guard())).then_some(route),
+                    );
                     places.extend(route.prepared_places(state, &place, past));
                 }
             }

@@ -144,6 +144,7 @@ fn publish_one(
         routing = Routing::NewTransfer { row, plan, not_before_ms: None };
     }
     let at_ms = record.arrived_ms;
+    let successor = record.transfer;
     let arrival = Arrival::new(WayIn::Publish, account, &one.file.path, record, at_ms);
     let given_as = starts_route.then_some(source.file.transfer);
     files::arrive(
@@ -151,6 +152,9 @@ fn publish_one(
         &Arrival { sender: &event.account, run: Some(event), sent_as: path, given_as, ..arrival },
         routing,
     );
+    if starts_route {
+        state.note_successor(event, &source.file, successor);
+    }
     Ok(one)
 }
 

@@ -12,6 +12,12 @@ pub(crate) fn path(text: &str) -> FilePath {
     FilePath::parse(text).unwrap()
 }
 
+pub(crate) fn set_when_in_doubt(state: &mut State, value: &str) {
+    let name = parameter_names::WHEN_IN_DOUBT.to_owned();
+    let change = ParameterChange { name, node: None, value: Some(value.to_owned()), expected_version: None };
+    state.apply(&Command::set_parameter(change, String::new(), CREATED_MS)).unwrap();
+}
+
 pub(crate) fn admit(number: u64, token: Option<Sha256>) -> Command {
     Command::Members(AdmitMember(AdmitMember {
         token,

@@ -366,11 +366,22 @@ fn the_operators_learn_of_a_shared_file_that_nobody_has_downloaded() {
         let sent: Vec<_> = mails(&state).into_iter().filter(|mail| mail.to == "ops@example.org").collect();
         let expected = format!("x, number {transfer}, which may no longer be stored");
         assert_eq!(format!("{sent:?}").contains(&expected), !is_revoked, "{sent:?}");
+        let listed = crate::gate::reconciliation::so_far(&state).exceptions;
+        assert_eq!(listed.iter().any(|one| one.kind.name() == "not-downloaded"), !is_revoked, "{listed:?}");
     }
 }
 
 fn why_undelivered(state: &State, transfer: TransferId) -> String {
     state.transfer(transfer).unwrap().undelivered().map(|why| why.reason).unwrap_or_default()
+}
+
+#[test]
+fn the_fact_of_an_unused_link_keeps_its_encoding() {
+    let (mut state, _, transfer) = shared_and_deleted();
+    passes(&mut state, DAY_MS);
+    let sample = crate::snapshots::golden_state("snapshot-v42-unused-link.bin", &state);
+    let row = format!("{:?}", sample.transfer(transfer).unwrap());
+    assert!(row.contains("kind: LinkUnused"), "{row}");
 }
 
 #[test]

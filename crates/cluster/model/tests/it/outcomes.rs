@@ -257,3 +257,47 @@ fn an_unknown_outcome_is_mailed_and_gets_a_closing_mail() {
     apply(&mut state, [operate(event, EventAction::Discard)]);
     assert_eq!(closing_mails(&state), [FileOutcome::Failed]);
 }
+
+/// The account `b` has published its file to `a`, whose run is returned. That run has a guard and a `send` ahead.
+fn with_successor() -> (State, EventId) {
+    let mut state = cluster([ActionKind::Guard, ActionKind::Hold, ActionKind::Send].map(action).to_vec());
+    set_when_in_doubt(&mut state, "ask");
+    let publishing = route("b", "file.received", vec![action(ActionKind::Publish)]);
+    apply(&mut state, [publishing, answer_route("b"), stored("b", "pay", 1, 1)]);
+    let first = claimed(&mut state, 1, 1)[0];
+    let incarnation = state.partners.accounts().get(&name("a")).unwrap().incarnation();
+    let file = PublishedFile { position: 0, account: name("a"), incarnation, path: path("pay"), replaces: false };
+    change(&mut state, first, RunChange::Publish { files: vec![file], starts_route: true });
+    ended(&mut state, first, WorkEnd::Done);
+
+    let second = claimed(&mut state, 1, 1)[0];
+    change(&mut state, second, RunChange::Guard(Box::new(with_id("1"))));
+    (state, second)
+}
+
+#[test]
+fn a_sender_learns_the_outcome_in_the_account_that_guards_its_file() {
+    for outcome in [FileOutcome::Accepted, FileOutcome::Rejected] {
+        let (mut state, run) = with_successor();
+        assert!(answered(&mut state).is_empty());
+        holds(&mut state, run, "large");
+        assert_eq!(answered(&mut state), [FileOutcome::Held]);
+
+        if outcome == FileOutcome::Accepted {
+            apply(&mut state, [release(run, 1)]);
+            claimed(&mut state, 1, 1);
+            ended(&mut state, run, WorkEnd::Done);
+        } else {
+            apply(&mut state, [reject(run, 1)]);
+        }
+        assert_eq!(answered(&mut state), [outcome]);
+    }
+}
+
+#[test]
+fn the_wait_for_a_successor_keeps_its_encoding() {
+    let (state, run) = with_successor();
+    let mut sample = crate::snapshots::golden_state("snapshot-v42-successor.bin", &state);
+    ended(&mut sample, run, WorkEnd::Done);
+    assert_eq!(answered(&mut sample), [FileOutcome::Accepted]);
+}

@@ -211,6 +211,13 @@ impl<'a> FileLedger<'a> {
         }
     }
 
+    /// Whether a person's answer is the only proof of the file's earlier copies at this destination.
+    pub(in crate::reconciliation) fn repeats_only_vouched_copies(&self, one: &Obligation<'a>) -> bool {
+        let there = self.copies.iter().filter(|copy| copy.handover.destination == *one.destination);
+        let mut earlier = there.take_while(|copy| self.obligations[copy.obligation] != *one).peekable();
+        one.twin.is_none() && earlier.peek().is_some() && earlier.all(|copy| copy.is_vouched)
+    }
+
     /// Stops counting a twin that came before all copies of this file.
     pub(super) fn forget_twin(&mut self, refused: &RefusedTwin) {
         let first = self.copies.iter().find(|copy| copy.handover.destination == refused.destination);

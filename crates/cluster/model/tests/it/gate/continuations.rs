@@ -6,9 +6,7 @@ const BLOCK_BYTES: u64 = 64 << 10;
 
 pub(super) fn cluster_that(when_in_doubt: &str, steps: Vec<Step>) -> State {
     let mut state = cluster(steps);
-    let name = parameter_names::WHEN_IN_DOUBT.to_owned();
-    let change = ParameterChange { name, node: None, value: Some(when_in_doubt.to_owned()), expected_version: None };
-    apply(&mut state, [Command::set_parameter(change, String::new(), CREATED_MS)]);
+    set_when_in_doubt(&mut state, when_in_doubt);
     state
 }
 

@@ -114,6 +114,28 @@ fn an_unknown_outcome_is_open_until_a_person_answers() {
 }
 
 #[test]
+fn a_repetition_says_if_only_a_person_has_confirmed_the_first_copy() {
+    for is_vouched in [true, false] {
+        let mut state = cluster(vec![send()]);
+        let id = arrives(&mut state, "pay1", 1);
+        if is_vouched {
+            change(&mut state, id, RunChange::Deliveries { files: vec![(0, DeliveryState::InDoubt)] });
+            ended(&mut state, id, WorkEnd::OutcomeUnknown { step: 0, reason: "silence".to_owned() });
+            decide(&mut state, id, EventAction::Resolve(ResolveAnswer::Happened));
+            claimed(&mut state, 1, 1).into_iter().for_each(|id| ended(&mut state, id, WorkEnd::Done));
+        } else {
+            assert!(deliver(&mut state, id));
+        }
+        let again = batch(&mut state, send());
+        assert!(deliver(&mut state, again));
+
+        let repetition = so_far(&state).exceptions.remove(0);
+        assert_eq!(repetition.kind, ExceptionKind::DeliveredAgain);
+        assert_eq!(repetition.reason.contains("only a person had confirmed"), is_vouched);
+    }
+}
+
+#[test]
 fn a_confirmed_arrival_keeps_the_time_of_its_attempt() {
     let mut state = cluster(vec![send()]);
     let id = arrives(&mut state, "pay", 1);

@@ -321,3 +321,36 @@ fn an_archive_waits_for_a_schedule_that_shares_only_certain_parts_of_it() {
 
     assert!(answered(&mut state).is_empty() && report(&state).has_open());
 }
+
+#[test]
+fn a_cluster_that_asks_takes_no_send_for_the_payment_while_a_schedule_follows() {
+    let aged = |guards: bool| {
+        let select = step(ActionKind::Select, r#""folder":"in","older_than":"2d""#);
+        let steps = [action(ActionKind::Schedule), select].into_iter().chain(guards.then(|| action(ActionKind::Guard)));
+        route("a", "file.scheduled.s", steps.chain([moving()]).collect())
+    };
+    for (schedules, is_awaited) in [
+        (vec![paying("in")], true),
+        (vec![schedule("in", vec![moving()]), paying("out")], true),
+        (vec![aged(true), paying("out")], true),
+        (vec![aged(false), paying("out")], false),
+        (vec![paying("elsewhere")], false),
+    ] {
+        let mut state = cluster(guarded_with(step(ActionKind::Send, r#""site":"other""#)));
+        set_when_in_doubt(&mut state, "ask");
+        apply(&mut state, [crate::automation::service("other"), answer_route("a")]);
+        apply(&mut state, schedules.clone());
+        let id = arrives(&mut state, "in/pay.xml", 1);
+        guard(&mut state, id);
+        change(&mut state, id, RunChange::NameAtSite { site: "other".to_owned(), first: 0, paths: vec![path("x")] });
+        for reached in [DeliveryState::InDoubt, DeliveryState::Delivered] {
+            change(&mut state, id, RunChange::Deliveries { files: vec![(0, reached)] });
+        }
+        ended(&mut state, id, WorkEnd::Done);
+        assert_eq!(report(&state).has_open(), is_awaited, "{schedules:?}");
+        assert_eq!(answered(&mut state).is_empty(), is_awaited, "{schedules:?}");
+
+        apply(&mut state, [remove("a", "in/pay.xml")]);
+        assert_eq!(answered(&mut state), Vec::from_iter(is_awaited.then_some(Failed)), "{schedules:?}");
+    }
+}
