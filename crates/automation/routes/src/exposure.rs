@@ -13,12 +13,15 @@ pub fn exposure_warning(state: &State, steps: &[Step], accounts: &[AccountName])
         .or_else(|| two_forms_in_share(state, steps, accounts))
 }
 
-/// The gate counts an original and the results that `afterwards` keeps as one delivery.
+/// Only a cluster that asks when in doubt holds such a delivery.
 fn two_forms_in_share(state: &State, steps: &[Step], accounts: &[AccountName]) -> Option<String> {
     let (position, afterwards) =
         afterwards_of(steps).filter(|(_, one)| one.keeps_results() && !one.deletes_original())?;
-    let changes_form =
-        |step: &Step| matches!(step.kind(), "compress" | "decompress" | "encrypt" | "decrypt" | "convert");
+    let changes_form = |step: &Step| match StepChange::of(step) {
+        Some(StepChange::Sign(sign)) => !sign.detached,
+        Some(StepChange::Command(command)) => command.returns_files,
+        _ => matches!(step.kind(), "compress" | "decompress" | "encrypt" | "decrypt" | "convert"),
+    };
     steps[..position].iter().find(|step| changes_form(step))?;
     let folder = afterwards.folder?;
     let path = FilePath::parse(&format!("{}/file", with_wildcards(&folder).trim_matches('/'))).ok()?;

@@ -99,11 +99,13 @@ pub use fetching::{Marker, archive_of};
 pub use firings::{ScheduleCommand, SchedulePlanner};
 pub use flotilla_model::Reference;
 pub use flotilla_values::Decimal;
-pub use guarding::{check_guard_positions, guard_check, wait_before_guard};
+pub use guarding::{
+    check_guard_positions, check_guard_protection, check_guarded_input, guard_check, wait_before_guard,
+};
 pub use idle_routes::idle_route_warning;
 pub use kinds::*;
 pub use names::{Naming, NamingError};
-pub use other_memories::other_memory_warning;
+pub use other_memories::{lost_memory_warning, other_memory_warning};
 pub use partner::{
     check_folders_for_partner, checked_for_partner, for_partner, may_use_partner, steps_for_partner,
     with_example_values,

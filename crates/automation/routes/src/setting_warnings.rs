@@ -32,8 +32,7 @@ pub fn setting_warnings(steps: &[Step]) -> Vec<String> {
     warnings.extend(uncounted_deletions(steps));
     warnings.extend(readable_members(steps));
     warnings.extend(expiring_copy(steps));
-    warnings.extend(crate::guarding::early_delivery_warning(steps));
-    warnings.extend(crate::guarding::unopened_archive_warning(steps));
+    warnings.extend(crate::check_guard_protection(steps).err().map(|error| error.message));
     warnings
 }
 
@@ -137,7 +136,7 @@ mod tests {
             ("schedule cron=@monthly", None),
             ("guard same=contents; decompress; send site=bank", Some("add a guard after decompress")),
             ("decompress; guard same=contents; send site=bank", None),
-            ("copy account=bank; guard same=contents", Some("before the guard")),
+            ("copy account=bank; guard same=contents", Some("put the guard before step 1")),
             ("copy account=backup; guard same=contents; send site=bank", None),
             ("schedule cron=@daily calendar=bank", None),
             ("select older_than=3m; delete", Some("3m means minutes")),

@@ -54,6 +54,10 @@ pub const RESUMED_FETCHES: &str = "Cluster.resumedFetches";
 pub const GUARDS_DOUBT: &str = "Guards.lostPeriod";
 /// The wrong time by which the guards have forgotten files. Not in the catalogue.
 pub const GUARDS_EARLY_EXPIRY: &str = "Guards.earlyExpiry";
+/// Exists from an import until `guard trust`, because the guards cannot read encrypted imports. Not in the catalogue.
+pub const GUARDS_UNREAD_IMPORTS: &str = "Guards.unreadImports";
+/// The doubts that `guard trust` ends.
+pub const GUARDS_DOUBTS: [&str; 3] = [GUARDS_DOUBT, GUARDS_EARLY_EXPIRY, GUARDS_UNREAD_IMPORTS];
 /// The operator's `--counter-gap` at the last recovery. Not in the catalogue.
 pub const COUNTER_GAP: &str = "Cluster.counterGap";
 /// The term and the lineage of the last start from copied disks. Not in the catalogue.

@@ -49,7 +49,7 @@ pub(crate) enum GuardCommand {
         #[arg(long)]
         create: bool,
     },
-    /// After a recovery or a wrong clock, stop holding guarded files for the period that the guards lack. Held files stay held.
+    /// After a recovery, a wrong clock or an import, stop holding guarded files for the earlier ones that the guards lack. Held files stay held.
     Trust {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -113,7 +113,7 @@ pub(super) async fn run(command: GuardCommand, format: Format) -> Result<()> {
             let client = connect(&connection)?;
             if !yes {
                 confirm(
-                    "If a partner repeats a file from the lost period, it will be delivered again. Trust the guards?",
+                    "If a partner repeats a file from a lost period, or encrypts an imported one again, it will be delivered again. Trust the guards?",
                 )?;
             }
             let done = call(client.trust_guards().await)?;

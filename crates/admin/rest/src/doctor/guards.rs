@@ -29,7 +29,8 @@ pub(crate) fn misplaced_guards(state: &State, node: NodeId) -> Option<Finding> {
     let own = accounts.flat_map(|account| state.routes.own_routes(account).map(move |row| (Some(account), row)));
     let shared = state.routes.shared_routes().iter().map(|(kind, row)| (None, (kind.as_str(), &row.route)));
     let mut faulty = own.chain(shared).filter_map(|(account, (kind, route))| {
-        let error = flotilla_routes::check_guard_positions(&route.steps).err()?;
+        let position = flotilla_routes::check_guard_positions(&route.steps);
+        let error = position.and_then(|()| flotilla_routes::check_guard_protection(&route.steps)).err()?;
         let owner = account.map_or_else(|| "several accounts".to_owned(), ToString::to_string);
         Some(format!("in the route {kind} of {owner}, {}", error.message))
     });

@@ -135,7 +135,7 @@ pub async fn change(
     let applied = admin.change(&caller, command).await?;
     tracing::info!(%account, %kind, steps = count, changed_by = %caller.name, log_index = applied.index, "route set");
     let mut response = changed(&applied);
-    response.document.remedies.extend(admin.view().state.left_memory_warning(&before, &account));
+    response.document.remedies.extend(flotilla_routes::lost_memory_warning(&before, &admin.view().state, &account));
     Ok(response)
 }
 
@@ -176,7 +176,7 @@ async fn patch(
     let applied = amend(&admin, &caller, expected_version, make).await?;
     tracing::info!(%account, %kind, changed_by = %caller.name, log_index = applied.index, "route changed");
     let mut response = changed(&applied);
-    response.document.remedies.extend(admin.view().state.left_memory_warning(&before, &account));
+    response.document.remedies.extend(flotilla_routes::lost_memory_warning(&before, &admin.view().state, &account));
     Ok(response)
 }
 
@@ -298,8 +298,19 @@ pub(super) fn put_command(
 }
 
 pub(super) fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), ApiError> {
-    let order = flotilla_routes::check_order(kind, steps);
-    order.map_err(|error| ApiError::invalid(format!("steps[{}].type", error.position), error.message))
+    flotilla_routes::check_order(kind, steps).map_err(misplaced_step)
+}
+
+fn misplaced_step(error: flotilla_routes::OrderError) -> ApiError {
+    ApiError::invalid(format!("steps[{}].type", error.position), error.message)
+}
+
+/// A stored route whose guard protects only some deliveries can still be paused, changed and applied again.
+pub(super) fn check_protection(state: &State, steps: &[Step], former: &[Step]) -> Result<(), ApiError> {
+    if !state.parameters.asks_when_in_doubt() || flotilla_routes::check_guard_protection(former).is_err() {
+        return Ok(());
+    }
+    flotilla_routes::check_guard_protection(steps).map_err(misplaced_step)
 }
 
 /// The checks that depend on the state. `former` holds the route's present steps.
@@ -310,6 +321,7 @@ pub(super) fn check_against(state: &State, steps: &[Step], former: &[Step]) -> R
             steps::check_new(state, step, former).map_err(|error| steps::at_step(position, error))?;
         }
     }
+    check_protection(state, steps, former)?;
     let checked = flotilla_routes::check_new_cron_line(steps, former, now_ms());
     checked.map_err(|error| steps::at_step(0, error))
 }

@@ -143,7 +143,8 @@ pub(super) async fn save(
     if former.route.steps.iter().any(|step| step.kind() == "guard") {
         let after = admin.view().state;
         let members = former_row.iter().flat_map(|row| flotilla_model::routes::accounts_of_route(&before, row));
-        let warning = members.chain(&owner).find_map(|account| after.left_memory_warning(&before, account));
+        let warning =
+            members.chain(&owner).find_map(|account| flotilla_routes::lost_memory_warning(&before, &after, account));
         preview.reach.warnings.extend(warning);
     }
     Ok(RouteSaved { version: version.unwrap_or_default(), log_index, ..preview })

@@ -1,12 +1,11 @@
 //! Refuses a guard that cannot protect the route's delivery. Stored routes keep running, and the doctor names them.
 
-use flotilla_model::{Step, routes};
+use flotilla_model::{EventRecord, State, Step, WorkFile, routes};
 
 use crate::{GuardStep, OrderError, StepChange};
 
 pub fn check_guard_positions(steps: &[Step]) -> Result<(), OrderError> {
-    let end = steps.iter().position(|step| *step == Step::OnFailure).unwrap_or(steps.len());
-    let steps = &steps[..end];
+    let steps = normal_steps(steps);
     for (position, step) in steps.iter().enumerate() {
         let Some(guard) = guard_of(step) else { continue };
         if let Some(delivery) = unprotected_delivery(steps, position) {
@@ -25,26 +24,81 @@ pub fn check_guard_positions(steps: &[Step]) -> Result<(), OrderError> {
     Ok(())
 }
 
-/// A copy or a program before the last guard may prepare the file for a schedule, so it only gets a warning.
-pub(crate) fn early_delivery_warning(steps: &[Step]) -> Option<String> {
-    let normal = steps.split(|step| *step == Step::OnFailure).next()?;
-    let guard = normal.iter().position(|step| step.kind() == "guard")?;
-    let last = normal.iter().rposition(Step::passes_file_on).filter(|last| *last < guard)?;
-    Some(format!(
-        "step {} passes the file on before the guard, which then protects only a schedule or a shared folder: \
-         if that step pays the file, put the guard before it",
-        last + 1
-    ))
+/// Finds a guard that protects only some deliveries. A cluster that asks when in doubt refuses such a route, and the others warn of it.
+pub fn check_guard_protection(steps: &[Step]) -> Result<(), OrderError> {
+    let steps = normal_steps(steps);
+    let first_guard = steps.iter().position(|step| step.kind() == "guard");
+    if let Some((guard, last)) = first_guard.zip(steps.iter().rposition(Step::passes_file_on))
+        && last < guard
+    {
+        let message = format!(
+            "guard cannot hold a file that {} has already passed on: put the guard before step {}",
+            steps[last].kind(),
+            last + 1
+        );
+        return Err(OrderError::at(guard, message));
+    }
+
+    let compares_archive = |position: &usize| {
+        guard_of(&steps[*position]).is_some_and(|guard| guard.compares("contents"))
+            && unpacks_unguarded(&steps[position + 1..])
+    };
+    let message = "guard does not see the files that decompress unpacks, so a payment that comes again in another archive would be \
+                   delivered again: add a guard after decompress";
+    (0..steps.len()).find(compares_archive).map_or(Ok(()), |position| Err(OrderError::at(position, message)))
 }
 
-/// The entries of an archive have no twins unless a guard sees them. Members meet the guard of their own route.
-pub(crate) fn unopened_archive_warning(steps: &[Step]) -> Option<String> {
-    let last_guard = steps.iter().rposition(|step| step.kind() == "guard")?;
-    let later = &steps[last_guard..];
-    let warning = "the guard does not see the files that decompress unpacks, so a payment that comes again in another archive is \
-                   delivered again: add a guard after decompress";
-    (later.iter().any(|step| step.kind() == "decompress") && !later.iter().any(Step::makes_members))
-        .then(|| warning.to_owned())
+/// Refuses to unpack or decrypt a file that another route's guard has compared only in its closed form.
+pub fn check_guarded_input(
+    state: &State,
+    run: &EventRecord,
+    index: usize,
+    files: &[WorkFile],
+) -> Result<(), OrderError> {
+    let steps = normal_steps(&run.route.steps);
+    let mut compared = files.iter().map(|one| &one.file).filter(|file| state.has_compared_contents(file)).peekable();
+    let Some(later) = steps.get(index..).filter(|_| state.parameters.asks_when_in_doubt()) else { return Ok(()) };
+    // A stored route with a misplaced guard of its own keeps running.
+    if compared.peek().is_none()
+        || compares_files(later)
+        || check_guard_positions(steps).and(check_guard_protection(steps)).is_err()
+    {
+        return Ok(());
+    }
+
+    let has_guarding_schedule = routes::all_routes_of(state, &run.account).any(|route| {
+        let selection = route.steps.iter().position(|step| step.kind() == "select");
+        selection.is_some_and(|at| route.version != run.route.version && compares_files(&route.steps[at..]))
+    });
+    let is_delivered_here = later.iter().any(Step::passes_file_on);
+    let unprotected =
+        compared.find(|file| is_delivered_here || (state.is_unsent(file.transfer) && !has_guarding_schedule));
+    let Some(file) = unprotected else { return Ok(()) };
+    let kind = later[0].kind();
+    let message = format!(
+        "a guard has compared {} only before {kind}, so a payment that comes again in another form would be delivered again: \
+         add a guard after {kind}, and retry with the current route",
+        file.path
+    );
+    Err(OrderError::at(index, message))
+}
+
+fn normal_steps(steps: &[Step]) -> &[Step] {
+    steps.split(|step| *step == Step::OnFailure).next().unwrap_or_default()
+}
+
+/// Whether a guard among the steps looks for duplicates. Members meet the guard of their own route.
+fn compares_files(steps: &[Step]) -> bool {
+    steps.iter().any(Step::makes_members)
+        || steps.iter().filter_map(guard_of).any(|guard| guard.compares("contents") || guard.id.is_some())
+}
+
+/// Whether the steps after a guard unpack its files for a delivery, and no further guard compares the results.
+fn unpacks_unguarded(later: &[Step]) -> bool {
+    let end = later.iter().position(|step| matches!(step.kind(), "select" | "compress")).unwrap_or(later.len());
+    let Some(unpacking) = later[..end].iter().position(|step| step.kind() == "decompress") else { return false };
+    let is_only_filed = later.iter().rposition(Step::passes_file_on).is_some_and(|last| last < unpacking);
+    !is_only_filed && !compares_files(&later[unpacking..])
 }
 
 fn guard_of(step: &Step) -> Option<GuardStep> {
@@ -98,6 +152,26 @@ mod tests {
             ("guard same=contents; decrypt keys=k; guard holds_empty; send site=a", Some(0)),
         ] {
             let refused = check_order(&kind, &steps(lines)).err();
+            assert_eq!(refused.map(|error| error.position), expected, "{lines}");
+        }
+    }
+
+    #[test]
+    fn a_guard_that_protects_only_some_deliveries_is_found() {
+        for (lines, expected) in [
+            ("copy account=bank; guard same=contents", Some(1)),
+            ("command program=pay; guard same=name; on-failure; send site=b", Some(1)),
+            ("copy account=backup; guard same=contents; send site=bank", None),
+            ("guard same=contents; decompress; send site=bank", Some(0)),
+            ("guard same=contents; decompress folder=ready", Some(0)),
+            ("decompress; guard same=contents; decompress; send site=bank", Some(1)),
+            ("guard same=contents; decompress; guard holds_empty; send site=bank", Some(0)),
+            ("guard same=contents; decompress; guard same=contents; send site=bank", None),
+            ("guard same=contents; decompress; publish as_members; afterwards original=delete", None),
+            ("guard same=contents; send site=bank; decompress folder=paid", None),
+            ("guard same=name; decompress; send site=bank", None),
+        ] {
+            let refused = super::check_guard_protection(&steps(lines)).err();
             assert_eq!(refused.map(|error| error.position), expected, "{lines}");
         }
     }

@@ -204,6 +204,10 @@ impl<'a> StepRun<'a> {
             }
             self.wait_for_earlier_events(&step.site).await?;
         }
+        if matches!(change, StepChange::Decompress(_) | StepChange::Decrypt(_)) {
+            flotilla_routes::check_guarded_input(&self.state(), &self.work.event, self.index as usize, &self.files)
+                .map_err(StepFailure::permanent)?;
+        }
         let naming = Naming::of(change, self.files.len());
         self.take_numbers(naming).await?;
         let paths = || self.paths(change);

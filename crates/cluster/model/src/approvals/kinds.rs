@@ -158,7 +158,7 @@ impl ChangeKind {
 /// Whether the command lets a guarded file be delivered again. Such a command waits whichever kinds the policy lists.
 pub(super) fn is_consent(state: &State, command: &Command) -> bool {
     if let Command::Parameters(SetParameters { changes, .. }) = command {
-        let doubts = [crate::parameter_names::GUARDS_DOUBT, crate::parameter_names::GUARDS_EARLY_EXPIRY];
+        let doubts = crate::parameter_names::GUARDS_DOUBTS;
         return legacy::has_gate(state) && changes.iter().any(|change| doubts.contains(&change.name.as_str()));
     }
     let Command::Queue(ChangeEvents { events, action, .. }) = command else { return false };

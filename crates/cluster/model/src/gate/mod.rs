@@ -164,6 +164,11 @@ impl Gate {
         !self.adoption.is_empty()
     }
 
+    /// The account whose guard has judged the file.
+    pub(crate) fn sender_of(&self, file: TransferId) -> Option<&crate::AccountName> {
+        self.standings.get(&file)?.sender.as_ref()
+    }
+
     pub(crate) fn bar_of(&self, file: TransferId) -> Option<Bar> {
         self.standings.get(&file)?.bar
     }
@@ -233,6 +238,13 @@ impl Gate {
             by.prolong(&mut row.kept_until_ms);
             row.received_ms.iter_mut().chain(&mut row.next_block_due_ms).for_each(|at_ms| by.redate(at_ms));
         });
+    }
+}
+
+impl crate::State {
+    /// Whether the records prove that no delivery of the guarded file has begun.
+    pub fn is_unsent(&self, file: TransferId) -> bool {
+        self.gate.is_unsent(file)
     }
 }
 

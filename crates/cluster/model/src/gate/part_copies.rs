@@ -77,11 +77,18 @@ impl Passage<'_> {
             positions.iter().any(|at| gate.is_doubled_in(file, contents_at(at)))
                 || Portion::have_overlap(positions.iter().flat_map(|at| gate.portions_of(file, contents_at(at))))
         };
-        // The originals follow the run's files. An original and its results are one delivery.
+        // The originals follow the run's files.
         let present = self.state.runs.files().get(&self.event.id).map_or(1, Vec::len) as u32;
         let positions = self.positions_of(file);
         let (results, originals) = positions.split_at(positions.partition_point(|at| *at < present));
-        overlap(originals) || (position < present && (overlap(results) || self.has_equal_results(file)))
+        let form_at = |at: &u32| (contents_at(at), self.files[*at as usize].file.path.file_name());
+        // An unchanged result gets the same name as its original.
+        let joins_original = || {
+            let forms: BTreeMap<_, _> = positions.iter().map(|at| (form_at(at), *at)).collect();
+            self.state.parameters.asks_when_in_doubt() && overlap(&Vec::from_iter(forms.into_values()))
+        };
+        overlap(originals)
+            || (position < present && (overlap(results) || self.has_equal_results(file) || joins_original()))
     }
 
     fn has_known_repetition(&self, carrier: TransferId) -> bool {

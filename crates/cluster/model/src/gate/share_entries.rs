@@ -14,7 +14,7 @@ use super::verdicts::makes_checks;
 use crate::files::OwnedPath;
 use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath};
-use crate::queue::EventRecord;
+use crate::queue::{EventRecord, FileSubject};
 use crate::runs::{self, OriginalFate, RunChange, WorkFile};
 use crate::state::State;
 use crate::transfers;
@@ -109,6 +109,22 @@ fn entries_of_originals(
     entries
 }
 
+/// The originals that stay in a shared folder which one of the run's results enters.
+fn originals_beside(state: &State, event: &EventRecord, entries: &[ShareEntry]) -> Vec<WorkFile> {
+    let account = &event.account;
+    let entered: BTreeSet<_> =
+        entries.iter().map(|entry| digest_of_share(&entry.share.owner, &entry.share.path)).collect();
+    let beside = state.runs.originals(event).into_iter().filter_map(|original| {
+        let row = state.file(account, &original.path).filter(|row| row.blob == original.blob)?;
+        let share = state.share_around(account, &original.path)?;
+        let file = FileSubject { transfer: row.identity(), ..row.subject(original.path) };
+        entered
+            .contains(&digest_of_share(&share.owner, &share.path))
+            .then(|| WorkFile { account: account.clone(), file })
+    });
+    beside.collect()
+}
+
 /// The deliveries of a change to shared folders; `None` if it makes none.
 pub(super) fn departures_to_shares<'a>(
     state: &'a State,
@@ -133,8 +149,14 @@ pub(super) fn departures_to_shares<'a>(
         RunChange::Conclude(conclusion) => {
             let results = conclusion.results.as_deref().unwrap_or_default();
             let mut kept = entries_at(state, &files, results);
-            if let OriginalFate::Moved(paths) = &conclusion.originals {
-                kept.extend(entries_of_originals(state, event, paths, results, &mut files));
+            match &conclusion.originals {
+                OriginalFate::Moved(paths) => {
+                    kept.extend(entries_of_originals(state, event, paths, results, &mut files))
+                }
+                OriginalFate::Kept if state.parameters.asks_when_in_doubt() => {
+                    files.extend(originals_beside(state, event, &kept));
+                }
+                OriginalFate::Kept | OriginalFate::Deleted => {}
             }
             kept
         }
@@ -144,7 +166,7 @@ pub(super) fn departures_to_shares<'a>(
     let left_out = super::left_out(state, event.id, index);
     entries.retain(|entry| !left_out.contains_key(&entry.position) && entry.is_delivery(&passage));
 
-    // An original and its results are one delivery. A joint archive comes first, and stands for all its files.
+    // An original and its results make one departure. A joint archive comes first, and stands for all its files.
     entries.sort_by_cached_key(|entry| Reverse(passage.transfers_at(entry.position).len()));
     let mut seen = BTreeSet::new();
     let mut departures = Vec::new();

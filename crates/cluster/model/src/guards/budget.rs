@@ -57,7 +57,7 @@ impl Guards {
         self.memories_with_files_of(account).any(|other| other != memory)
     }
 
-    pub(super) fn memories_with_files_of(&self, account: &AccountName) -> impl Iterator<Item = &GuardMemory> {
+    pub fn memories_with_files_of(&self, account: &AccountName) -> impl Iterator<Item = &GuardMemory> {
         // The account's own memory sorts before the shared ones.
         let first = (account.clone(), GuardMemory::Account(account.clone()));
         let keys = self.files_of_accounts.range(first..).map(|(key, _)| key);

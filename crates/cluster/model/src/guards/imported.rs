@@ -12,6 +12,8 @@ use crate::files::{FileRecord, Walk};
 use crate::ids::{Sha256, TransferId};
 use crate::indexed_table::IndexedRow;
 use crate::names::AccountName;
+use crate::parameter_names::GUARDS_UNREAD_IMPORTS;
+use crate::parameters;
 use crate::queue::EventRecord;
 use crate::routes::{ActionKind, Step, all_routes_of};
 use crate::state::State;
@@ -129,6 +131,27 @@ pub(crate) fn named_memories(steps: &[Step]) -> impl Iterator<Item = String> {
     })
 }
 
+/// Whether files were imported after this time into the run's account, or that of its shared folder's owner.
+fn has_imports(state: &State, event: &EventRecord, since_ms: u64) -> bool {
+    let is_recent = |account: &AccountName| {
+        state.migration.import_of(account).is_some_and(|row| {
+            row.open_at(since_ms).is_some() || row.last.as_ref().is_some_and(|last| last.ended_ms > since_ms)
+        })
+    };
+    is_recent(&event.account)
+        || event.file().is_some_and(|file| is_recent(&state.owner_of(&event.account, file.path.as_str())))
+}
+
+impl State {
+    /// Makes the guards of routes that decrypt hold their files, until a person accepts that imports cannot be compared.
+    pub(crate) fn doubt_unread_imports(&mut self) {
+        if self.parameters.asks_when_in_doubt() && self.parameters.effective(GUARDS_UNREAD_IMPORTS, None).is_none() {
+            let now_ms = self.clock_ms();
+            parameters::set_without_history(self, GUARDS_UNREAD_IMPORTS, "true".to_owned(), "cluster", now_ms);
+        }
+    }
+}
+
 /// The remark for a route that decrypts its files while imports count. An import is never decrypted, and each encryption differs.
 pub(super) fn blind_spot(state: &State, event: &EventRecord, check: &GuardCheck) -> Option<String> {
     let decrypts = event.route.steps.iter().any(|step| step.kind() == "decrypt");
@@ -136,15 +159,8 @@ pub(super) fn blind_spot(state: &State, event: &EventRecord, check: &GuardCheck)
         return None;
     }
     let since_ms = state.clock_ms().saturating_sub(check.period_ms);
-    let has_imports = |account: &AccountName| {
-        state.migration.import_of(account).is_some_and(|row| {
-            row.open_at(since_ms).is_some() || row.last.as_ref().is_some_and(|last| last.ended_ms > since_ms)
-        })
-    };
     // Finding the accounts of a shared memory would mean reading all routes.
-    let is_concerned = check.shared_memory.is_some()
-        || has_imports(&event.account)
-        || event.file().is_some_and(|file| has_imports(&state.owner_of(&event.account, file.path.as_str())));
+    let is_concerned = check.shared_memory.is_some() || has_imports(state, event, since_ms);
     is_concerned
         .then(|| "imported files were not decrypted, so a repetition that was encrypted again can pass".to_owned())
 }
@@ -176,7 +192,7 @@ impl Judgement<'_> {
         self.add_objection(index, &finding);
     }
 
-    /// Each encryption has other bytes, so only the name can show that an upload repeats an import.
+    /// Each encryption has other bytes, so only the name or a person can tell that an upload repeats an import.
     pub(super) fn find_encrypted_import(&mut self, index: usize) {
         let Self { state, event, check, files, .. } = *self;
         let own = files[index].file.transfer;
@@ -201,6 +217,16 @@ impl Judgement<'_> {
             self.add_objection(
                 index,
                 "has the name of an imported file, and may be that file encrypted again: ask the sender",
+            );
+            return;
+        }
+
+        let doubt = state.parameters.effective(GUARDS_UNREAD_IMPORTS, None).filter(|_| check.compares_files());
+        if doubt.is_some_and(|row| has_imports(state, event, since_ms.max(row.changed_ms.saturating_sub(1)))) {
+            self.add_objection(
+                index,
+                "may repeat an imported file, which cannot be compared because it was not decrypted: \
+                 ask the sender, or end these holds with `flotilla guard trust`",
             );
         }
     }

@@ -7,6 +7,7 @@ use super::remembered::{Fingerprint, Likeness};
 use super::{GuardMemory, named_memories};
 use crate::State;
 use crate::names::AccountName;
+use crate::queue::FileSubject;
 use crate::routes::{Step, all_routes_of};
 
 /// The `memory` of each guard among the steps. `None` is the account's own.
@@ -16,6 +17,15 @@ pub(super) fn memory_names(steps: &[Step]) -> impl Iterator<Item = Option<String
 }
 
 impl State {
+    /// Whether a guard has compared these very contents of the file.
+    pub fn has_compared_contents(&self, file: &FileSubject) -> bool {
+        let senders = self.gate.sender_of(file.transfer).into_iter();
+        senders.flat_map(|sender| self.guards.memories_with_files_of(sender)).any(|memory| {
+            let rows = self.guards.files_with(memory, Fingerprint::of(memory, Likeness::Contents, &file.sha256.0));
+            rows.iter().any(|row| row.transfer == file.transfer)
+        })
+    }
+
     /// A warning if the account still has routes, but has left a shared memory with files since `before`.
     pub fn left_memory_warning(&self, before: &Self, account: &AccountName) -> Option<String> {
         self.guards.shared_memories().next()?;

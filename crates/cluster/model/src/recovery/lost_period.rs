@@ -12,7 +12,7 @@ use crate::correction::Correction;
 use crate::ids::{EventId, TransferId};
 use crate::limits::CLOCK_TOLERANCE_MS;
 use crate::names::AccountName;
-use crate::parameter_names::{GUARDS_DOUBT, GUARDS_EARLY_EXPIRY, LOST_PERIOD, RESUMED_FETCHES};
+use crate::parameter_names::{GUARDS_DOUBT, GUARDS_DOUBTS, LOST_PERIOD, RESUMED_FETCHES};
 use crate::routes::guarded_routes;
 use crate::state::State;
 use crate::{ParameterChange, ParameterChanges, SetParameters};
@@ -150,16 +150,14 @@ pub(crate) fn measure_lost_period(state: &mut State, by: Correction) {
     }
 }
 
-/// The command that ends the doubts after a recovery and after a wrong clock, if there is one.
+/// The command that ends the doubts after a recovery, a wrong clock and an import, if there is one.
 pub fn trust_guards(state: &State, changed_by: &str, now_ms: u64) -> Option<Command> {
     let end_of = |name: &str| {
         let expected_version = Some(state.parameters.effective(name, None)?.version);
         Some(ParameterChange { name: name.to_owned(), node: None, value: None, expected_version })
     };
-    let changes = match (end_of(GUARDS_DOUBT), end_of(GUARDS_EARLY_EXPIRY)) {
-        (Some(lost), Some(expired)) => ParameterChanges::Import(vec![lost, expired]),
-        (lost, expired) => ParameterChanges::One(lost.or(expired)?),
-    };
+    let mut ends: Vec<_> = GUARDS_DOUBTS.into_iter().filter_map(end_of).collect();
+    let changes = if ends.len() > 1 { ParameterChanges::Import(ends) } else { ParameterChanges::One(ends.pop()?) };
     Some(Command::Parameters(SetParameters { changes, changed_by: changed_by.to_owned(), now_ms }))
 }
 

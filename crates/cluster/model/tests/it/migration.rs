@@ -382,12 +382,13 @@ fn an_import_records_its_files_until_it_removes_them_or_the_account_ends() {
 }
 
 #[test]
-fn an_encrypted_namesake_of_an_import_is_held_once() {
+fn after_an_import_encrypted_files_wait_for_trust_and_a_namesake_is_held_once() {
     let mut state = cluster(vec![action(ActionKind::Guard), action(ActionKind::Decrypt)]);
-    let name = parameter_names::WHEN_IN_DOUBT.to_owned();
-    let asking = ParameterChange { name, node: None, value: Some("ask".to_owned()), expected_version: None };
-    apply(&mut state, [Command::set_parameter(asking, String::new(), CREATED_MS)]);
+    set_when_in_doubt(&mut state, "ask");
     apply(&mut state, [begin_import("a"), imported("a", "in/pay.pgp", 70)]);
+    assert!(judged(&mut state, "a", "renamed.pgp", 74, by_contents()).contains("flotilla guard trust"));
+    let trust = flotilla_model::recovery::trust_guards(&state, "ann", CREATED_MS).unwrap();
+    apply(&mut state, [trust]);
     assert_eq!(judged(&mut state, "a", "other.pgp", 71, by_contents()), "");
     assert!(judged(&mut state, "a", "pay.pgp", 72, by_contents()).contains("encrypted again"));
     assert_eq!(judged(&mut state, "a", "next/pay.pgp", 73, by_contents()), "");

@@ -88,6 +88,8 @@ impl Planner<'_> {
         }
         let mut wanted = wanted.filter(|_| list.steps.len() == count && entry.unread.is_empty())?;
         self.check(entry, routes::check_order(&kind, &list.steps))?;
+        let protection = routes::check_protection(&self.state, &list.steps, list.former);
+        self.check(entry, protection)?;
         Arc::make_mut(&mut wanted.route).steps = list.steps;
         if account.is_none() {
             // A route is left without partners when its last account is removed, and the export must stay valid.

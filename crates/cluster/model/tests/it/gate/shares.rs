@@ -337,3 +337,29 @@ fn a_released_twin_that_its_sender_copies_into_a_share_counts_as_delivered_again
         }
     }
 }
+
+#[test]
+fn a_cluster_that_asks_holds_an_original_that_enters_a_share_with_its_result() {
+    let moved = || OriginalFate::Moved(vec![path("out/pay")]);
+    for (when_in_doubt, upload, originals, passes) in [
+        ("ask", "in/pay", moved(), false),
+        ("ask", "out/pay", OriginalFate::Kept, false),
+        ("ask", "in/pay", OriginalFate::Kept, true),
+        ("ask", "in/pay", OriginalFate::Deleted, true),
+        ("deliver", "in/pay", moved(), true),
+    ] {
+        let mut state = sharing([ActionKind::Guard, ActionKind::Convert, ActionKind::Afterwards].map(action).to_vec());
+        set_when_in_doubt(&mut state, when_in_doubt);
+        let id = arrives(&mut state, upload, 1);
+        change(&mut state, id, RunChange::Guard(Box::new(with_id("1"))));
+        change(&mut state, id, result("in/pay.txt", 2));
+        change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Left });
+
+        let conclusion = Conclusion { originals, results: Some(vec![path("out/pay.txt")]), keep_ms: None };
+        assert_eq!(
+            finishes(&mut state, id, &[RunChange::Conclude(conclusion.clone())]),
+            passes,
+            "{upload}: {conclusion:?}"
+        );
+    }
+}
