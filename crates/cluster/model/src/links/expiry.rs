@@ -14,6 +14,7 @@ pub(crate) fn report_unused(state: &mut State, id: GrantId, grant: &Grant) {
         let remedy = if is_stored { "" } else { ", which may no longer be stored, except in the archive" };
         lines.push(format!("- {}, number {}{remedy}", file.path, file.transfer));
         unused.push(file.transfer);
+        unused.extend(state.gate.packed_in(file.transfer, file.blob));
     }
     if lines.is_empty() || !state.formats().has(Feature::BalancedDays) {
         return;

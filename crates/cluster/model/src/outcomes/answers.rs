@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::successors::{forget_ended_successors, senders_of};
+use super::successors::forget_ended_successors;
 use super::watch::{FileOutcome, OutcomeWatch, watch_of_answer, watches_of};
 use crate::holds::{self, HoldRequest};
 use crate::ids::{EventId, TransferId};
@@ -189,14 +189,14 @@ pub(crate) fn hold_after_rejection(state: &mut State, run: EventId) {
     let files = state.queue.events().get(&run).map(|event| crate::transfers::transfers_of_run(state, event));
     for file in files.unwrap_or_default() {
         let Some(row) = watch_of_sender(state, file) else { continue };
-        let was_rejected = std::iter::once(row).chain(senders_of(state, row)).any(|row| {
-            row.answers.outcomes.contains(&FileOutcome::Rejected)
-                && route_for(state, &row.account, &row.answers.routes, FileOutcome::Rejected).is_some()
-        });
+        let is_answered = route_for(state, &row.account, &row.answers.routes, FileOutcome::Rejected).is_some();
+        let was_rejected = row.answers.outcomes.contains(&FileOutcome::Rejected)
+            && (is_answered || !row.succession.senders.is_empty());
         watch_arrival(state, file, Some(run));
         if was_rejected && state.runs.hold(run).is_none() {
+            let certainty = if is_answered { "was" } else { "may have been" };
             let reason = format!(
-                "transfer {file} was answered as rejected, so its sender may have sent a replacement: ask the sender before you release it"
+                "transfer {file} {certainty} answered as rejected, so its sender may have sent a replacement: ask the sender before you release it"
             );
             hold_idle_event(state, run, reason);
         }

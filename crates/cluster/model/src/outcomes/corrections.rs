@@ -6,6 +6,7 @@ use std::hash::{Hash, Hasher};
 use serde::{Deserialize, Serialize};
 
 use super::mails::NotifiedPerson;
+use super::successors::has_revocable_successor;
 use super::watch::{FileOutcome, OutcomeWatch};
 use crate::ids::TransferId;
 use crate::named::is_default;
@@ -33,10 +34,11 @@ impl Hash for OutcomeCorrections {
     }
 }
 
-/// Whether a message with the file can still get its first conclusive receipt.
+/// Whether a message with the accepted file, or with one of its successors, can still get its first conclusive receipt.
 pub(super) fn awaits_receipt(state: &State, file: TransferId) -> bool {
     let mut messages = state.as2.dispatches(file);
     messages.any(|(id, row)| (row.answer.is_none() || row.answer_leaves_doubt()) && !state.as2.is_replaced(id, row))
+        || has_revocable_successor(state, file)
 }
 
 pub(crate) fn note_late_refusal(state: &mut State, file: TransferId, account: AccountName) {
@@ -51,11 +53,11 @@ pub(crate) fn note_late_refusal(state: &mut State, file: TransferId, account: Ac
 /// Ends a refusal once the file has arrived. Otherwise, outdates an `accepted`, and returns whether there was one.
 pub(super) fn follow_refusal(state: &State, row: &mut OutcomeWatch) -> bool {
     let answers = &mut row.answers;
-    if !answers.corrections.is_refused {
+    if !std::mem::take(&mut row.succession.is_revoked) && !answers.corrections.is_refused {
         return false;
     }
     let transfer = state.transfer(row.file.transfer).filter(|_| !transfers::has_waiting_notes(state));
-    if transfer.is_some_and(reconciliation::has_made_up_for_refusals) {
+    if answers.corrections.is_refused && transfer.is_some_and(reconciliation::has_made_up_for_refusals) {
         answers.corrections.is_refused = false;
         row.notified.append(&mut answers.corrections.told);
         return false;

@@ -235,7 +235,9 @@ pub(crate) fn note_trouble(state: &mut State, event: &EventRecord, outcome: File
     let is_news = !runs::is_side_delivery(state, event) && state.runs.run_failure(event.id).is_none();
     for file in watched {
         change(state, &event.account, file, |_, row| {
-            row.work.may_have_left |= may_leave;
+            if may_leave {
+                row.note_possible_delivery();
+            }
             if is_news && !row.work.is_delivered && !row.answers.has_rejection() {
                 row.answers.add(outcome);
             }
@@ -248,7 +250,7 @@ pub(crate) fn note_restart(state: &mut State, event: &EventRecord) {
     let watched = watched_files(state, event);
     if !watched.is_empty() && may_have_delivered(state, event) {
         for file in watched {
-            change(state, &event.account, file, |_, row| row.work.may_have_left = true);
+            change(state, &event.account, file, |_, row| row.note_possible_delivery());
         }
     }
 }
@@ -289,7 +291,9 @@ pub(crate) fn note_end(state: &mut State, event: &EventRecord, end: EventEnd, fa
     for file in watched {
         change(state, &event.account, file, |state, row| {
             row.work.runs.remove(&event.id);
-            row.work.may_have_left |= may_have_left;
+            if may_have_left {
+                row.note_possible_delivery();
+            }
             if event.delivery().is_none() {
                 let was_waiting = !row.work.places.is_empty() && !row.work.is_delivered && !state.gate.has_bar(file);
                 row.work

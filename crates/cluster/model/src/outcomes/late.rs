@@ -89,7 +89,7 @@ impl OutcomeWatch {
         row.work.runs.extend(&late.work.runs);
         row.work.is_delivered |= late.work.is_delivered;
         row.work.may_have_left |= late.work.may_have_left;
-        row.succession.merge(&late.succession);
+        row.merge_succession(late);
         let awaited = late.work.places.iter().filter(|one| {
             !self.work.places.contains(one)
                 && crate::routes::wait_for_run(state, &one.account, &one.file.path).is_some()

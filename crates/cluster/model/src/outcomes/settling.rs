@@ -7,7 +7,7 @@ use super::answers::start_next_answer;
 use super::corrections::{awaits_receipt, follow_refusal};
 use super::facts::is_awaited;
 use super::mails::{is_being_sent, queue_closing_mails};
-use super::successors::{outcome_of_successors, tell_senders};
+use super::successors::{has_revocable_successor, outcome_of_successors, tell_senders};
 use super::watch::{FileOutcome, OutcomeKey, OutcomeWatch, WatchTerm, watches_of};
 use crate::ids::TransferId;
 use crate::runs::WorkFile;
@@ -39,7 +39,7 @@ fn forget_missing_runs(state: &State, row: &mut OutcomeWatch) {
     let count = row.work.runs.len();
     row.work.runs.retain(|run, _| state.queue.events().contains(run));
     if row.work.runs.len() < count {
-        row.work.may_have_left = true;
+        row.note_possible_delivery();
         row.work.places.retain(|one| is_awaited(state, one));
     }
 }
@@ -149,6 +149,7 @@ fn examine(state: &mut State, key: &OutcomeKey, due: &mut VecDeque<OutcomeKey>) 
         let may_be_confirmed = row.answers.corrections.is_refused && state.as2.dispatches(key.0).next().is_some();
         may_be_confirmed
             || is_restoring
+            || has_revocable_successor(state, key.0)
             || may_be_downloading(state, key.0)
             || state.contents.has_contents(row.file.blob)
     };

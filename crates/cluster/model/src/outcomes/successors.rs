@@ -1,4 +1,4 @@
-//! Files that `publish starts_route` hands to an account with a guard. That account gets a transfer of its own, the *successor*, whose
+//! Files that `publish starts_route` hands to another account. That account gets a transfer of its own, the *successor*, whose
 //! outcome decides the sender's.
 
 use std::collections::BTreeSet;
@@ -7,22 +7,27 @@ use std::hash::{Hash, Hasher};
 use serde::{Deserialize, Serialize};
 
 use super::answers::watch_without_answers;
+use super::corrections::awaits_receipt;
 use super::facts::has_fallback;
 use super::watch::{FileOutcome, OutcomeKey, OutcomeWatch, WatchTerm, watches_of};
 use crate::ids::TransferId;
 use crate::named::is_default;
 use crate::queue::{EventRecord, FileSubject};
-use crate::routes::{Route, all_routes_of, passing_steps};
+use crate::routes::passing_steps;
 use crate::state::State;
 use crate::transfers;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct Succession {
-    /// The files that wait for this one's outcome. An archive stands for several.
-    pub(super) senders: BTreeSet<TransferId>,
+    /// The rows that depend on this file's outcome. An archive stands for several.
+    pub(super) senders: BTreeSet<OutcomeKey>,
+    /// The senders count this file as accepted, although a receipt can still refuse it.
+    is_counted: bool,
     /// The number of this file's successors that have not been accepted.
     pub(super) unaccepted: u32,
+    /// A receipt has just refused a successor that counted as accepted.
+    pub(super) is_revoked: bool,
     /// The file has gone nowhere but to its one successor.
     is_only_way: bool,
     /// The outcome of a successor that has ended without any delivery.
@@ -33,34 +38,44 @@ pub(super) struct Succession {
 impl Hash for Succession {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         if !is_default(self) {
-            (&self.senders, self.unaccepted, self.is_only_way, self.rejection).hash(hasher);
+            (&self.senders, self.is_counted, self.unaccepted, self.is_revoked, self.is_only_way, self.rejection)
+                .hash(hasher);
         }
     }
 }
 
-impl Succession {
-    pub(super) fn merge(&mut self, late: &Self) {
-        self.senders.extend(&late.senders);
-        self.is_only_way &= late.unaccepted <= self.unaccepted;
-        self.unaccepted = self.unaccepted.max(late.unaccepted);
+impl OutcomeWatch {
+    /// Records that a run may have passed the file on. The first such run may be the one that has made the successor.
+    pub(super) fn note_possible_delivery(&mut self) {
+        self.succession.is_only_way &= !self.work.may_have_left;
+        self.work.may_have_left = true;
+    }
+
+    pub(super) fn merge_succession(&mut self, late: &Self) {
+        let own = &mut self.succession;
+        own.senders.extend(late.succession.senders.iter().cloned());
+        own.is_counted &= late.succession.is_counted;
+        own.is_only_way &=
+            late.succession.unaccepted <= own.unaccepted && (late.succession.is_only_way || !late.work.may_have_left);
+        own.unaccepted = own.unaccepted.max(late.succession.unaccepted);
     }
 }
 
 impl State {
-    /// Makes the outcome of `source` depend on its `successor`, if a guard has judged it or the receiver has one.
+    /// Makes the outcome of `source` depend on its `successor`.
     pub(crate) fn note_successor(&mut self, run: &EventRecord, source: &FileSubject, successor: TransferId) {
         if self.runs.watches.is_empty() || !self.parameters.asks_when_in_doubt() {
             return;
         }
-        let Some(receiver) = self.transfer(successor) else { return };
-        let has_guard = all_routes_of(self, &receiver.account).any(Route::has_guard);
-        let mut files = transfers::carried_by(self, run.id, source.transfer, source.blob);
-        files.retain(|file| has_guard || self.gate.is_guarded(*file));
+        let files = transfers::carried_by(self, run.id, source.transfer, source.blob);
         let rows = files.iter().flat_map(|file| watches_of(self, *file));
         let senders: Vec<_> = rows.filter(|row| row.follows(&run.account) && !row.is_accepted()).cloned().collect();
         let Some(mut row) = senders.first().and_then(|_| watch_without_answers(self, successor)) else { return };
 
-        row.succession.senders = senders.iter().map(|sender| sender.file.transfer).collect();
+        row.succession.senders = senders.iter().map(OutcomeWatch::key).collect();
+        if self.transfer(successor).is_some_and(|receiver| receiver.marked_as().is_some()) {
+            row.answers.add(FileOutcome::Failed);
+        }
         self.runs.watches.insert(row.key(), row);
         let is_only_delivery = passing_steps(&run.route.steps).count() == 1
             && !has_fallback(run)
@@ -78,6 +93,11 @@ fn has_open_successor(state: &State, file: TransferId) -> bool {
     state.runs.watches.with(WatchTerm::OpenSuccessor(file)).next().is_some()
 }
 
+/// Whether a receipt or a resubmission can still change the outcome of one of the file's successors.
+pub(super) fn has_revocable_successor(state: &State, file: TransferId) -> bool {
+    has_open_successor(state, file) || state.runs.watches.with(WatchTerm::EndedSuccessor(file)).next().is_some()
+}
+
 /// The outcome of a file with an unaccepted successor; `None` while one is open. A successor without a row may have been delivered.
 pub(super) fn outcome_of_successors(state: &State, row: &OutcomeWatch) -> Option<FileOutcome> {
     let rejection = row.succession.rejection.filter(|_| row.succession.is_only_way);
@@ -92,29 +112,44 @@ pub(super) fn forget_ended_successors(state: &State, row: &mut OutcomeWatch) {
     }
 }
 
-/// The rows that wait for this successor.
-pub(super) fn senders_of<'a>(state: &'a State, row: &'a OutcomeWatch) -> impl Iterator<Item = &'a OutcomeWatch> {
-    let rows = row.succession.senders.iter().flat_map(|file| watches_of(state, *file));
-    rows.filter(|sender| sender.succession.unaccepted > 0)
-}
-
 /// Passes a successor's outcomes on, and returns the rows that have to be examined.
 pub(super) fn tell_senders(state: &mut State, row: &mut OutcomeWatch, end: Option<FileOutcome>) -> Vec<OutcomeKey> {
-    let senders: Vec<_> = senders_of(state, row).cloned().collect();
-    let keys = senders.iter().map(OutcomeWatch::key).collect();
-    let troubles = row.answers.current().iter().filter(|one| matches!(one, FileOutcome::Held | FileOutcome::Failed));
-    for mut sender in senders {
-        if !sender.answers.has_rejection() {
-            troubles.clone().for_each(|outcome| sender.answers.add(*outcome));
+    let mut keys = Vec::new();
+    for key in &row.succession.senders {
+        let Some(former) = state.runs.watches.get(key) else { continue };
+        let mut sender = former.clone();
+        follow_successor(&mut sender, row, end);
+        if sender != *former || sender.answers.is_closed != end.is_some() {
+            sender.due_ms = 0;
+            state.runs.watches.insert(key.clone(), sender);
+            keys.push(key.clone());
         }
-        sender.succession.rejection = end.filter(|outcome| outcome.is_rejection());
-        sender.succession.unaccepted -= u32::from(row.is_accepted());
-        sender.work.fault = row.work.fault;
-        sender.due_ms = 0;
-        state.runs.watches.insert(sender.key(), sender);
     }
-    if row.is_accepted() {
+
+    if row.is_accepted() && !awaits_receipt(state, row.file.transfer) {
         row.succession.senders.clear();
     }
+    row.succession.is_counted = row.is_accepted() && !row.succession.senders.is_empty();
     keys
+}
+
+fn follow_successor(sender: &mut OutcomeWatch, successor: &OutcomeWatch, end: Option<FileOutcome>) {
+    if successor.succession.is_counted && !successor.is_accepted() {
+        sender.succession.unaccepted = sender.succession.unaccepted.saturating_add(1);
+        sender.succession.is_revoked = true;
+    } else if successor.succession.is_counted || sender.succession.unaccepted == 0 {
+        return;
+    }
+
+    if !sender.answers.has_rejection() {
+        let outcomes = successor.answers.current().iter();
+        let troubles = outcomes.filter(|one| matches!(one, FileOutcome::Held | FileOutcome::Failed));
+        troubles.for_each(|outcome| sender.answers.add(*outcome));
+    }
+    if successor.succession.is_counted != successor.is_accepted() {
+        sender.notified.append(&mut sender.answers.corrections.told);
+    }
+    sender.succession.rejection = end.filter(|outcome| outcome.is_rejection());
+    sender.succession.unaccepted -= u32::from(successor.is_accepted());
+    sender.work.fault = successor.work.fault;
 }

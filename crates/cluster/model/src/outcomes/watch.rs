@@ -26,6 +26,8 @@ pub(crate) enum WatchTerm {
     OpenAnswer(EventId),
     /// The transfer that waits for this row's outcome.
     OpenSuccessor(TransferId),
+    /// The transfer whose outcome would change with this row's.
+    EndedSuccessor(TransferId),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -211,10 +213,11 @@ impl IndexedRow for OutcomeWatch {
     type Term = WatchTerm;
 
     fn terms(&self) -> impl Iterator<Item = Self::Term> {
-        let senders = self.succession.senders.iter().filter(|_| !self.answers.is_closed);
+        let successor = if self.answers.is_closed { WatchTerm::EndedSuccessor } else { WatchTerm::OpenSuccessor };
+        let senders: BTreeSet<_> = self.succession.senders.iter().map(|(file, _)| *file).collect();
         std::iter::once(WatchTerm::DueMs(self.due_ms))
             .chain(self.answers.event.map(WatchTerm::OpenAnswer))
-            .chain(senders.copied().map(WatchTerm::OpenSuccessor))
+            .chain(senders.into_iter().map(successor))
     }
 }
 

@@ -65,8 +65,9 @@ fn take_back_arrival(state: &mut State, file: TransferId, id: DeliveryId) {
         FactKind::Owed(plan) if plan.run == refused.run => plan.account.clone(),
         _ => None,
     });
-    // A delivery to another account counts for the sender, whatever that account then does.
-    let sender = (other_account.is_none() || !is_handed_over).then(|| row.account.clone());
+    // Otherwise a delivery to another account counts for the sender, whatever that account then does.
+    let is_followed = state.parameters.asks_when_in_doubt() && state.gate.is_guarded(file);
+    let sender = (other_account.is_none() || !is_handed_over || is_followed).then(|| row.account.clone());
     let mut paths = row.names().iter().map(|name| &name.path).chain(&refused.name);
     let part = paths.find(|path| gate::short_digest_of(path.as_str()) == refused.source).cloned();
     let is_part = refused.parts > 1 || row.facts().iter().any(|fact| fact.kind == FactKind::Split);

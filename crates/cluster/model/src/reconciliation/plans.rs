@@ -74,18 +74,17 @@ impl<'a> LaterRuns<'a> {
 }
 
 impl State {
-    /// Whether a later run that is no clean-up is going to take this name of a guarded file to a destination that lacks it.
+    /// Whether a later run that is no clean-up is going to take this name of a file to a destination that lacks it.
     /// `finished` has just done its own work on the file.
     pub(crate) fn awaits_further_delivery(&self, one: &WorkFile, finished: &Route) -> bool {
         let WorkFile { account, file } = one;
-        let Some(row) = self.transfer(file.transfer) else { return false };
-        let ledger = FileLedger::of(row.facts(), u64::MAX);
+        // Without the transfer's row, no delivery is proven.
+        let ledger = FileLedger::of(self.transfer(file.transfer).map_or(&[], Transfer::facts), u64::MAX);
         let is_lacking =
             |to: &Addressee| !ledger.obligations.iter().any(|one| one.is_delivered() && one.destination == to);
         let staged = crate::gate::routes_after_staging(self, account, &file.path, file.transfer);
         LaterRuns::of(self, account).0.iter().any(|(route, destinations)| {
-            let is_direct = route.takes(&file.path) && (route.has_guard() || self.gate.is_guarded(file.transfer));
-            (is_direct || staged.contains(route))
+            (route.takes(&file.path) || staged.contains(route))
                 && route.steps != finished.steps
                 && !route.only_takes_old_files()
                 && (destinations.is_empty() || destinations.iter().any(is_lacking))

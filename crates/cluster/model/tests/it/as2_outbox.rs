@@ -353,6 +353,26 @@ fn a_late_refusal_corrects_the_answer_the_gate_and_the_day() {
     assert!(gate::is_closed(&state, &run, STEP, CREATED_MS));
 }
 
+#[test]
+fn a_late_refusal_of_a_successor_corrects_the_answer_to_the_first_sender() {
+    use crate::outcomes::{answered, with_successor_in};
+    use flotilla_model::outcomes::FileOutcome::{Accepted, Failed, Rejected};
+
+    let (mut state, event) = with_successor_in(guarded_cluster());
+    seal(&mut state, event, FIRST, 0);
+    ended(&mut state, event, unknown());
+    assert_eq!(answered(&mut state), [Failed]);
+    apply(&mut state, [attributed("session", &operate(event, EventAction::Resolve(ResolveAnswer::Happened)))]);
+    claimed(&mut state, 1, 1);
+    ended(&mut state, event, WorkEnd::Done);
+    assert_eq!(answered(&mut state), [Accepted]);
+
+    apply(&mut state, [receipt(FIRST, refused("no"))]);
+    assert_eq!(answered(&mut state), [Rejected]);
+    apply(&mut state, [receipt(FIRST, CONFIRMED)]);
+    assert_eq!(answered(&mut state), [Accepted]);
+}
+
 fn guarded_cluster() -> State {
     let send = Step::Action { kind: ActionKind::Send, settings: r#"{"type":"send","site":"bob"}"#.to_owned() };
     crate::automation::cluster(vec![action(ActionKind::Guard), send])

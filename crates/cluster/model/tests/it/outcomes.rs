@@ -258,9 +258,12 @@ fn an_unknown_outcome_is_mailed_and_gets_a_closing_mail() {
     assert_eq!(closing_mails(&state), [FileOutcome::Failed]);
 }
 
-/// The account `b` has published its file to `a`, whose run is returned. That run has a guard and a `send` ahead.
 fn with_successor() -> (State, EventId) {
-    let mut state = cluster([ActionKind::Guard, ActionKind::Hold, ActionKind::Send].map(action).to_vec());
+    with_successor_in(cluster([ActionKind::Guard, ActionKind::Hold, ActionKind::Send].map(action).to_vec()))
+}
+
+/// The account `b` has published its file to `a`, whose run is returned. That run has passed its guard.
+pub(crate) fn with_successor_in(mut state: State) -> (State, EventId) {
     set_when_in_doubt(&mut state, "ask");
     let publishing = route("b", "file.received", vec![action(ActionKind::Publish)]);
     apply(&mut state, [publishing, answer_route("b"), stored("b", "pay", 1, 1)]);
@@ -292,6 +295,41 @@ fn a_sender_learns_the_outcome_in_the_account_that_guards_its_file() {
         }
         assert_eq!(answered(&mut state), [outcome]);
     }
+}
+
+#[test]
+fn the_resubmission_of_a_rejected_successor_is_held_and_corrects_the_answer() {
+    let (mut state, run) = with_successor();
+    let transfer = state.queue.events().get(&run).unwrap().file().unwrap().transfer;
+    ended(&mut state, run, failed());
+    apply(&mut state, [operate(run, EventAction::Discard)]);
+    assert_eq!(answered(&mut state), [FileOutcome::Failed, FileOutcome::Rejected]);
+
+    let again =
+        ResubmitTransfer { transfer, archived: Vec::new(), recorded: None, node: NodeId(1), now_ms: CREATED_MS };
+    let Ok(Outcome::Resubmitted { event }) = state.apply(&Command::Queue(again)) else { panic!("not resubmitted") };
+    assert!(state.runs.hold(event).unwrap().reason.contains("may have been answered as rejected"));
+    apply(&mut state, [release(event, 0)]);
+    assert_eq!(claimed(&mut state, 1, 1), [event]);
+    ended(&mut state, event, WorkEnd::Done);
+    assert_eq!(answered(&mut state), [FileOutcome::Accepted]);
+}
+
+#[test]
+fn a_file_that_a_second_run_has_passed_on_is_not_rejected_with_its_successor() {
+    let (mut state, run) = with_successor();
+    holds(&mut state, run, "large");
+    assert_eq!(answered(&mut state), [FileOutcome::Held]);
+    apply(&mut state, [route("b", "file.received", vec![action(ActionKind::Send)])]);
+    let transfer = TransferId(1);
+    let again =
+        ResubmitTransfer { transfer, archived: Vec::new(), recorded: None, node: NodeId(1), now_ms: CREATED_MS };
+    let Ok(Outcome::Resubmitted { event }) = state.apply(&Command::Queue(again)) else { panic!("not resubmitted") };
+    assert_eq!(claimed(&mut state, 1, 1), [event]);
+    ended(&mut state, event, WorkEnd::Done);
+
+    apply(&mut state, [reject(run, 1)]);
+    assert_eq!(answered(&mut state), [FileOutcome::Failed]);
 }
 
 #[test]
