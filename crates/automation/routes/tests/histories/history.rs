@@ -74,6 +74,11 @@ impl History {
             for file in world.ledger.numbers() {
                 lines.push(format!("  row {file}: {}", serde_json::to_string(&world.row_of(file)).unwrap()));
             }
+            lines.extend(
+                world
+                    .events()
+                    .map(|event| format!("  event {}: {:?} {:?}", event.id, event.state, world.files_of(event))),
+            );
         }
         lines.join("\n")
     }

@@ -5,7 +5,7 @@ use flotilla_model::TransferId;
 use super::{KnownFile, Ledger};
 use crate::action::FileNumber;
 use crate::flows::Receiver;
-use crate::rules::Rule;
+use crate::rules::{Cause, Rule};
 
 impl Ledger {
     pub(crate) fn go_back_to(&mut self, saved: &Self) {
@@ -41,7 +41,10 @@ impl Ledger {
     pub(super) fn has_only_waived_copies(&self, file: FileNumber, receiver: Receiver) -> bool {
         self.arrivals.iter().enumerate().all(|(index, (at, other))| {
             let is_copy = *at == receiver && !self.denied.contains(&index) && self.relation(file, *other).is_some();
-            let is_unknown = self.file(*other).is_lost || !self.file(*other).is_judged;
+            // The file has passed its guard under the trust, and a further recovery has interrupted it.
+            let has_overtaken = self.file(file).causes.contains(&Cause::Recovery)
+                && self.file(file).first_judged_ms < self.file(*other).first_judged_ms;
+            let is_unknown = self.file(*other).is_lost || !self.file(*other).is_judged || has_overtaken;
             !is_copy || (self.waived.contains(&index) && *other != file && is_unknown)
         })
     }
@@ -98,7 +101,11 @@ impl KnownFile {
             self.rival_cut_off_ms = late.cut_off_ms;
         }
         self.bars.retain(|bar| late.bars.contains(bar) || !common.bars.contains(bar));
-        self.bars.extend(late.bars.difference(&common.bars).filter(|bar| **bar != Rule::NoFileOfStoppedSender));
+        for bar in late.bars.difference(&common.bars).filter(|bar| **bar != Rule::NoFileOfStoppedSender) {
+            if self.late_bars.insert(*bar) {
+                self.bars.insert(*bar);
+            }
+        }
         self.consents.extend(late.consents.difference(&common.consents));
         for (receiver, orders) in &late.orders {
             let own = self.orders.entry(*receiver).or_default();

@@ -40,6 +40,9 @@ pub(crate) struct KnownFile {
     /// A person has seen that the file would replace a later version.
     may_replace: bool,
     is_judged: bool,
+    first_judged_ms: Option<u64>,
+    /// The bars that late files have brought. A repeated restore does not bring them again.
+    late_bars: BTreeSet<Rule>,
     triggers: usize,
     /// The number of all arrivals when a person released the hold of its trigger.
     checked_arrivals: usize,
@@ -116,6 +119,8 @@ impl Ledger {
             checked_arrivals: 0,
             may_replace: false,
             is_judged: false,
+            first_judged_ms: None,
+            late_bars: BTreeSet::new(),
             path_at_site: None,
             beginnings: Vec::new(),
             bars: BTreeSet::new(),
@@ -198,6 +203,7 @@ impl Ledger {
     /// The file must leave before the cut-off of the day on which its guard runs.
     pub(crate) fn note_guard(&mut self, file: FileNumber, now_ms: u64) {
         self.file_mut(file).is_judged = true;
+        self.file_mut(file).first_judged_ms.get_or_insert(now_ms);
         self.file_mut(file).rival_cut_off_ms = None;
         self.file_mut(file).cut_off_ms = Some(now_ms - now_ms % (24 * HOUR_MS) + CUT_OFF_HOUR * HOUR_MS);
     }

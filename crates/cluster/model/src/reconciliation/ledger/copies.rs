@@ -140,7 +140,14 @@ impl<'a> FileLedger<'a> {
         if is_double && handover.may_be_known && order.is_none() {
             return;
         }
-        let ordered = doubted.filter(|index| is_double && self.obligations[*index].is_open());
+        // An earlier answer "do it again" may have opened the obligation for this attempt.
+        let is_ordered = |one: &Obligation<'a>| {
+            one.is_requested_again
+                && one.work == Some((handover.run, handover.id.step))
+                && *one.destination == handover.destination
+        };
+        let attempted = doubted.or_else(|| order.and_then(|_| self.position(is_ordered)));
+        let ordered = attempted.filter(|index| is_double && self.obligations[*index].is_open());
         let index = ordered.unwrap_or_else(|| self.obligation_for(handover, is_double, fact.at_ms));
         let was_never_opened = self.obligations[index].opened_ms.is_none();
         let release = if was_never_opened { self.spend_release(handover) } else { None };

@@ -8,7 +8,7 @@ use super::omission::Omission;
 use super::plan::{Draft, LateItem, LateVerdict, Planner};
 use super::tables::LateKey;
 use crate::contents::Holder;
-use crate::file_archive::ArchivedFile;
+use crate::file_archive::{ArchivedAs, ArchivedFile};
 use crate::grants::{self, Grant, GrantEnd};
 use crate::ids::{BlobId, GrantId, TransferId};
 use crate::inventory::{Reference, references};
@@ -94,7 +94,7 @@ impl Planner<'_> {
             others.iter().map(|item| (item.key, matches!(item.verdict, LateVerdict::Done(_)))).collect();
         let mut items = Vec::new();
         let mut last_holder = None;
-        for one in references(&old.state).filter(|one| old.is_late_reference(one)) {
+        for one in references(&old.state).filter(|one| old.is_late_reference(one) || self.is_twice_late(one)) {
             let has_item = one.transfer.is_some_and(|id| planned.contains_key(&LateKey::Transfer(id)));
             let if_lacking = |omission: Omission| {
                 let (account, path) = one.name.as_ref().filter(|_| !self.sites.new.contents.has_contents(one.blob))?;
@@ -118,6 +118,15 @@ impl Planner<'_> {
         }
         items.extend(old.state.grants.iter().filter_map(|(id, grant)| self.revoked_link(*id, grant)));
         items
+    }
+
+    /// Whether the old site has itself restored the file, and the new one has never had it. Without a base, no time shows that.
+    fn is_twice_late(&self, reference: &Reference) -> bool {
+        let old = self.sites.old;
+        let is_restored = |id: TransferId| old.state.recovery.late.restored.contains(&LateKey::Transfer(id));
+        old.base.is_none()
+            && reference.transfer.is_some_and(is_restored)
+            && !self.sites.new.knows_contents(reference.blob)
     }
 
     /// The effects that precede a holder of these files. Their transfers come first, because those decide about scans.
@@ -146,6 +155,16 @@ impl Planner<'_> {
         Ok(holds)
     }
 
+    /// Whether the restored row of an undelivered file has left the log before the archive could learn of its failure.
+    fn has_left_log_as_failed(&self, file: TransferId) -> bool {
+        let sites = self.sites;
+        let old_row = sites.old.state.transfers.get(&file).filter(|_| sites.new.transfer(file).is_none());
+        old_row.is_some_and(|row| {
+            row.standing().state.is_failure()
+                || (sites.repetitions.contains_key(&file) && !sites.old.has_delivered_everywhere(row))
+        })
+    }
+
     fn archived(&self, number: u64, planned: &PlannedKeys) -> Option<LateItem> {
         let sites = self.sites;
         let row = sites.old.state.archive.get(&number)?;
@@ -158,7 +177,11 @@ impl Planner<'_> {
             // The file of a removed account must not pass to a later one of that name.
             let is_present = row.knows_account(&sites.old.state, &row.account);
             let at_ms = if is_present { sites.since_creation_of(&row.account, row.at_ms) } else { row.at_ms };
-            effects.push(LateEffect::Archive(Box::new(ArchivedFile { at_ms, ..row.clone() })));
+            let mut file = ArchivedFile { at_ms, ..row.clone() };
+            if let ArchivedAs::Received(arrival) = &mut file.kind {
+                arrival.has_other_failure |= self.has_left_log_as_failed(row.transfer);
+            }
+            effects.push(LateEffect::Archive(Box::new(file)));
             Ok((effects, Vec::new()))
         };
         self.item(LateKey::Archived(number), 0, &row.account, row.path.as_str(), draft)

@@ -150,6 +150,7 @@ impl<'a> Sites<'a> {
         if transfers_of_run(&self.old.state, old).into_iter().any(is_contested)
             || self.has_earlier_doubt(old)
             || self.old.has_disabled(self.new, &old.account)
+            || self.old.paused_lane_of(self.new, old).is_some()
         {
             progress.doubts = deliveries_from(old, progress.step);
         }
@@ -204,6 +205,9 @@ impl<'a> Sites<'a> {
                     "the old cluster has disabled the account {}, and may have stopped this delivery",
                     old.account
                 );
+            }
+            if let Some(lane) = self.old.paused_lane_of(self.new, old) {
+                return format!("the old cluster has paused the lane {lane}, and may have stopped this delivery");
             }
             if self.has_earlier_doubt(old) {
                 return "the file or a twin may have been delivered before the old cluster's own recovery".to_owned();

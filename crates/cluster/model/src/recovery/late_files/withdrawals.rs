@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::old_site::OldSiteState;
-use crate::names::AccountName;
+use crate::names::{AccountName, LaneName};
+use crate::queue::EventRecord;
 use crate::recovery::{Effect, RecoveryReport};
 use crate::state::State;
 
@@ -15,6 +16,12 @@ impl OldSiteState {
     pub(super) fn has_disabled(&self, new: &State, account: &AccountName) -> bool {
         let is_enabled = |state: &State| state.partners.accounts().get(account).map(|row| row.enabled);
         is_enabled(&self.state) == Some(false) && is_enabled(new) == Some(true)
+    }
+
+    /// The lane of the event, if only the old cluster has paused it.
+    pub(super) fn paused_lane_of(&self, new: &State, event: &EventRecord) -> Option<&LaneName> {
+        let lane = self.state.queue.lanes().get(&event.lane).filter(|lane| lane.is_paused)?;
+        new.queue.lane(&lane.name).is_none_or(|(_, own)| !own.is_paused).then_some(&lane.name)
     }
 
     fn withdrawals(&self, new: &State) -> Vec<String> {

@@ -288,3 +288,14 @@ fn an_account_that_the_old_site_has_disabled_is_named_and_its_restored_payment_w
     apply(&mut sites.new, [disable()]);
     assert_eq!(withdrawals(&sites), None);
 }
+
+#[test]
+fn a_restored_payment_waits_if_the_old_site_has_paused_its_lane() {
+    let mut sites = Sites::parting_at(payments(), &[]);
+    upload(&mut sites.old, "a", "pay", 1, 1);
+    let pause = SetLane { lane: LaneName::of(&name("a")), weight: None, is_paused: Some(true), now_ms: CREATED_MS };
+    apply(&mut sites.old, [Command::Queue(pause)]);
+    sites.restore();
+    let state = &sites.new.queue.events().get(&EventId(1)).unwrap().state;
+    assert!(matches!(state, EventState::OutcomeUnknown { reason, .. } if reason.contains("has paused")), "{state:?}");
+}
