@@ -85,7 +85,8 @@ async fn a_closed_site_stays_closed_until_the_reserve_confirms_a_cancellation() 
     scene.cluster.nodes[RESERVE].kill()?;
     assert!(scene.refusal("servers remove 3").await?.contains("this cluster is closed"));
     scene.refusal("reserve hand-over --cancel --wait 0").await?;
-    scene.run("servers remove 3").await?;
+    assert!(scene.refusal("servers remove 3").await?.contains("--never-promoted"));
+    scene.run("servers remove 3 --never-promoted").await?;
     scene.cluster.wait_ready(0).await?;
     scene.upload(0, "alice", "third", vec![3; 100]).await?;
 

@@ -247,8 +247,8 @@ pub use secret::{
 };
 pub use server_log::{LogLevel, LogLineView, LogSourceView, ServerLog, ServerLogQuery, ServerLogStreamQuery};
 pub use servers::{
-    LeavingView, ServerChanged, ServerInvitation, ServerInvited, ServerMove, ServerView, ServersImport, ServersPlan,
-    ZoneChange, ZoneChanged,
+    LeavingView, ServerChanged, ServerInvitation, ServerInvited, ServerMove, ServerRemoval, ServerView, ServersImport,
+    ServersPlan, ZoneChange, ZoneChanged,
 };
 pub use session::{CurrentSession, SessionRequest, SessionView};
 pub use shared_route::{

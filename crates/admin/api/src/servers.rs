@@ -3,7 +3,7 @@
 use flotilla_model::NodeId;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use crate::Done;
 
@@ -51,6 +51,15 @@ pub struct ServerInvited {
     pub expires_at: Timestamp,
     /// The URL that the joining server must pass as `--primary`.
     pub url: String,
+}
+
+/// Query of `DELETE servers/NODE`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct ServerRemoval {
+    /// Confirms that the reserve of a cancelled hand-over has never worked as a promoted node. Its removal opens this cluster.
+    #[serde(default)]
+    pub never_promoted: bool,
 }
 
 /// Body of `PATCH servers/NODE`.

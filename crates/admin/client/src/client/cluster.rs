@@ -70,6 +70,11 @@ impl Client {
         self.read(self.request(Method::DELETE, &format!("servers/{node}"))).await
     }
 
+    /// Removes a reserve that cannot confirm the cancellation of its hand-over.
+    pub async fn remove_unpromoted_reserve(&self, node: NodeId) -> Result<ServerChanged, ClientError> {
+        self.read(self.request(Method::DELETE, &format!("servers/{node}?never_promoted=true"))).await
+    }
+
     /// Starts moving the member's data and work to other nodes before its removal. `false` cancels this.
     pub async fn set_server_leaving(&self, node: NodeId, is_leaving: bool) -> Result<ServerChanged, ClientError> {
         let operation = if is_leaving { "leave" } else { "stay" };

@@ -93,7 +93,7 @@ async fn prepare_join(
     // A request that would be refused afterwards must not remove a member.
     let joining = checked_admission(&state, request, secret)?;
     if let Some(former) = former_node(&state, &joining)? {
-        remove_one(admin, &caller, former.id).await.map_err(|mut error| {
+        remove_one(admin, &caller, former.id, flotilla_api::ServerRemoval::default()).await.map_err(|mut error| {
             error.detail = format!("its former node {} cannot be removed yet: {}", former.id, error.detail);
             error
         })?;

@@ -6,8 +6,8 @@ use actix_web::http::StatusCode;
 use actix_web::http::header::ACCEPT;
 use actix_web::{HttpRequest, HttpResponse, web};
 use flotilla_api::{
-    Done, LeavingView, Page, ServerChanged, ServerInvitation, ServerInvited, ServerMove, ServerView, ServersImport,
-    ServersPlan, from_ms,
+    Done, LeavingView, Page, ServerChanged, ServerInvitation, ServerInvited, ServerMove, ServerRemoval, ServerView,
+    ServersImport, ServersPlan, from_ms,
 };
 use flotilla_config::check_host;
 use flotilla_config::servers::{Server, parse, render};
@@ -181,8 +181,9 @@ pub async fn remove(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     node: web::Path<u64>,
+    removal: web::Query<ServerRemoval>,
 ) -> Result<web::Json<ServerChanged>, ApiError> {
-    remove_one(&admin, &caller, NodeId(*node)).await
+    remove_one(&admin, &caller, NodeId(*node), *removal).await
 }
 
 /// Starts moving the member's data and duties to other nodes; the member is removed when that is done.
@@ -275,9 +276,19 @@ pub(super) async fn remove_one(
     admin: &Admin,
     caller: &Caller,
     node: NodeId,
+    removal: ServerRemoval,
 ) -> Result<web::Json<ServerChanged>, ApiError> {
     let state = admin.fresh_view().await?.state;
     let after = check_removals(&state, &[node])?;
+    if state.members.hand_over().is_some_and(|row| row.reserve == node) && !removal.never_promoted {
+        let detail = format!(
+            "removing node {node} opens this cluster, so both would deliver the same files if that reserve has been promoted"
+        );
+        let remedy = format!(
+            "make sure that it has never worked as a promoted node, then run 'flotilla node remove {node} --never-promoted'"
+        );
+        return Err(ApiError::new(Code::WrongState, detail).remedy(remedy));
+    }
     admin.require_approval(caller, &state, Command::Members(RemoveMember { node, now_ms: now_ms() })).await?;
     if admin.parts().facts.status().consensus.primary == Some(node)
         && let Err(error) = admin.ask(node, NodeRequest::HandOver { to: None }).await
@@ -314,7 +325,7 @@ async fn import(
     plan.warning = rules_switched_off(&state, &check_removals(&state, &plan.removed)?);
     if !request.dry_run {
         for node in &plan.removed {
-            remove_one(&admin, &caller, *node).await?;
+            remove_one(&admin, &caller, *node, ServerRemoval::default()).await?;
         }
         for (node, position) in plan.order.iter().zip(0..) {
             let current = admin.view().state.servers().to_vec();

@@ -71,6 +71,9 @@ pub(crate) enum NodeCommand {
         /// it with `node keep`.
         #[arg(long, default_value_t = 3_600, requires = "wait", value_parser = units::seconds::<1, 604_800>)]
         timeout: u64,
+        /// Confirm that the reserve of a cancelled hand-over has never worked as a promoted node. Its removal opens this cluster.
+        #[arg(long)]
+        never_promoted: bool,
     },
     /// Cancel a removal that `remove --wait` started.
     Keep {

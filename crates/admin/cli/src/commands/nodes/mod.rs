@@ -45,14 +45,19 @@ pub(super) async fn run(command: NodeCommand, format: Format) -> Result<()> {
                 )
             })
         }
-        NodeCommand::Remove { connection, node, wait, timeout } => {
+        NodeCommand::Remove { connection, node, wait, timeout, never_promoted } => {
             let client = connect(&connection)?;
             let node = member(&client, &node).await?;
             if wait {
                 warn(call(client.set_server_leaving(node, true).await)?.warning.as_deref());
                 taken_over(&client, node, Duration::from_secs(timeout)).await?;
             }
-            let done = call(client.remove_server(node).await)?;
+            let removed = if never_promoted {
+                client.remove_unpromoted_reserve(node).await
+            } else {
+                client.remove_server(node).await
+            };
+            let done = call(removed)?;
             warn(done.warning.as_deref());
             remark("the node's disk may still hold the cluster secret and files: protect or wipe it");
             answer(format, &done, |_| format!("node {node} was removed; its process will exit by itself"))

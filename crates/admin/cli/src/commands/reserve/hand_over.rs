@@ -77,7 +77,7 @@ async fn cancel(client: &Client, patience: Duration, format: Format) -> Result<(
         }
         Some(SiteHandOver { to, phase: SiteHandOverPhase::Cancelling, .. }) => format!(
             "this cluster stays closed until the reserve, node {to}, confirms that it has not been promoted: start the reserve; if you are \
-             certain that it was not promoted and never will be, 'flotilla node remove {to}' opens this cluster"
+             certain that it was not promoted and never will be, 'flotilla node remove {to} --never-promoted' opens this cluster"
         ),
         Some(_) => "the hand-over was started again in the meantime, so this cluster stays closed".to_owned(),
     };

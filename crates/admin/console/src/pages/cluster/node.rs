@@ -136,7 +136,10 @@ async fn act(Form { visitor, fields: Nothing {} }: Form<Nothing>, path: web::Pat
     let (changed, page, done) = match deed {
         NodeAction::Leave => (servers::leave(admin, administer, node).await?, own_page, "server-leaves"),
         NodeAction::Stay => (servers::stay(admin, administer, node).await?, own_page, "server-stays"),
-        NodeAction::Remove => (servers::remove(admin, administer, node).await?, PATH.to_owned(), "server-removed"),
+        NodeAction::Remove => {
+            let removal = web::Query(flotilla_api::ServerRemoval::default());
+            (servers::remove(admin, administer, node, removal).await?, PATH.to_owned(), "server-removed")
+        }
     };
     let subject = if changed.warning.is_some() { ":zone-rules-off" } else { "" };
     Ok(see_other(&format!("{page}?done={done}{subject}")))
