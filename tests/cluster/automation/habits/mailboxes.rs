@@ -153,10 +153,12 @@ async fn a_step_that_removes_nothing_finds_the_next_message_and_tests_a_plain_fo
             .await?;
         run(&scene, site).await?;
     }
-    plain.put("box/b2", "b2");
-    run(&scene, "b1").await?;
-    assert_eq!(contents(&scene).await?, ["a1", "a2", "b1", "b2"]);
-    assert_eq!(plain.ledger().requests[&Operation::Open], 2 + 1);
+    for name in ["b2", "b3"] {
+        plain.put(format!("box/{name}"), name);
+        run(&scene, "b1").await?;
+    }
+    assert_eq!(contents(&scene).await?, ["a1", "a2", "b1", "b2", "b3"]);
+    assert_eq!(plain.ledger().requests[&Operation::Open], 3 + 2 + 1);
     Ok(())
 }
 

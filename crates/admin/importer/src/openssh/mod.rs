@@ -148,6 +148,11 @@ pub fn translate(source: &Source<'_>, options: &Options) -> Result<Translation, 
             "The other protocols get sshd's rules. Only vsftpd and ProFTPD in /etc are checked: compare others first.";
         draft.report.notices.push(notice.to_owned());
     }
+    if ftp_servers::reports_local_times(source.files) {
+        let notice = "vsftpd has use_localtime, so its times would be wrong here. \
+                      Switch that off before you import or fetch files over FTPS.";
+        draft.report.notices.push(notice.to_owned());
+    }
     Ok(draft.finish("openssh"))
 }
 
@@ -169,11 +174,6 @@ fn check_other_protocols(
         && let Err(obstacle) = ftp_servers::check(source.files, user, &layout.old_home)
     {
         partner.block(&format!("{obstacle}: limit the account likewise, or take ftps out of its protocols"));
-    }
-    if ftp_servers::reports_local_times(source.files) {
-        partner.finding.note(
-            "vsftpd has use_localtime, so its times would be wrong here: switch that off before you import or fetch files over FTPS",
-        );
     }
 }
 

@@ -149,9 +149,10 @@ impl Choice<'_> {
             // A file is known by its contents if a download changes its time.
             let has_usable_time = || self.known.row(&file.path).is_none_or(|row| row.checksum != Some(row.version));
             let unmarked_ms = present.as_ref().filter(|_| !is_stored && has_usable_time()).and_then(|marker| {
-                // A step that removes its files removes their markers too.
+                // A step that removes its files removes their markers too, unless a batch had no file for it.
+                let may_be_stale = !disposes || self.awaits_new_markers;
                 let lead_ms =
-                    if used_markers.contains(marker) { Some(0) } else { (!disposes).then_some(MARKER_LEAD_MS) };
+                    if used_markers.contains(marker) { Some(0) } else { may_be_stale.then_some(MARKER_LEAD_MS) };
                 time_after_marker(file, listing.find(marker)?, lead_ms?)
             });
             if self.temporary.contain(name) {

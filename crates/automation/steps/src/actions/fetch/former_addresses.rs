@@ -217,6 +217,17 @@ impl Fetching<'_> {
         })
     }
 
+    /// Whether a former address had a file with this name and these contents. A copy to a new server may have lost its time.
+    pub(super) fn has_former_namesake(&self, download: &Downloaded<'_>) -> bool {
+        let path = &download.file.path;
+        let former = self.former_addresses.get().filter(|_| download.stored.length > 0);
+        let rows = former.and_then(|former| former.by_checksum.get(&download.stored.sha256));
+        rows.into_iter().flatten().filter(|(source, _)| *source != self.known.sources.own).any(|(source, (name, _))| {
+            tails_of(path).any(|tail| hash(tail) == *name)
+                || self.former_path(*source, path).is_some_and(|path| hash(&path) == *name)
+        })
+    }
+
     /// Compares a download with a row that has the same contents. Another base changes the path, and another protocol the version.
     fn is_same_file(&self, download: &Downloaded<'_>, source: Sha256, named_row: &NamedRow) -> bool {
         let (name, row) = named_row;
@@ -225,8 +236,7 @@ impl Fetching<'_> {
         if is_listed && *name != hash(path) {
             return false;
         }
-        let mut tails = path.match_indices('/').map(|(slash, _)| &path[slash + 1..]).chain([path.as_str()]);
-        if tails.any(|tail| hash(tail) == *name) && modified_ms.is_none_or(|at_ms| at_ms <= row.since_ms) {
+        if tails_of(path).any(|tail| hash(tail) == *name) && modified_ms.is_none_or(|at_ms| at_ms <= row.since_ms) {
             return true;
         }
         let has_version = row.version == listed_version(download.file);
@@ -246,6 +256,11 @@ impl Fetching<'_> {
         (is_predecessor || differs_only_in_case(&folder, &self.folder))
             .then(|| format!("{folder}/{}", self.below(path)).trim_start_matches('/').to_owned())
     }
+}
+
+/// The path, and its remainders after each folder.
+fn tails_of(path: &str) -> impl Iterator<Item = &str> {
+    path.match_indices('/').map(|(slash, _)| &path[slash + 1..]).chain([path])
 }
 
 #[cfg(test)]

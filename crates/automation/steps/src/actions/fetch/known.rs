@@ -12,6 +12,10 @@ use super::other_steps::FetchPlace;
 
 /// The limit on rows that one command changes.
 const NOTED_MAX: usize = 2000;
+/// A share that is not mounted, or a folder that cannot be read, may look empty for weeks.
+const MISSING_ROW_AGE_MS: u64 = 35 * 86_400_000;
+/// In a larger table, only a listing that may be wrong keeps such a row for more than a day.
+const ROWS_FOR_LONG_MEMORY_MAX: usize = 200_000;
 
 pub(super) fn hash(text: &str) -> Sha256 {
     let mut hash = Sha256([0; 32]);
@@ -151,9 +155,11 @@ impl FetchedFiles {
         self.by_contents.get(&checksum)
     }
 
-    /// The row of a file that is already stored, as far as its name, size and time show.
+    /// The row of a file that is already stored, as far as its name, size and time show. After a long absence, only the contents can tell.
     pub(super) fn stored(&self, file: &RemoteFile) -> Option<FetchedFile> {
-        self.row(&file.path).filter(|row| row.version == listed_version(file) && row.fate != RemoteFate::Deleted)
+        self.row(&file.path).filter(|row| {
+            row.version == listed_version(file) && row.fate != RemoteFate::Deleted && !row.is_long_gone(now_ms())
+        })
     }
 
     /// Whether this file was deleted after it was fetched. A server that caches its listings may still show it.
@@ -173,9 +179,17 @@ impl FetchedFiles {
         // Files in a folder that is not listed still exist, and must not be fetched again later.
         let is_complete = !listing.left_out.iter().any(|entry| entry.is_folder)
             && listing.skipped_folders.values().all(|mark| matches!(mark, EntryMark::System | EntryMark::Archive));
+        let has_long_memory = listing.files.is_empty()
+            || !listing.possibly_unreadable.is_empty()
+            || self.table.len() <= ROWS_FOR_LONG_MEMORY_MAX;
+        // A file that is known only by its contents is a new one if it returns.
+        let may_return = |row: &FetchedFile| {
+            has_long_memory && row.checksum != Some(row.version) && now_ms < row.since_ms + MISSING_ROW_AGE_MS
+        };
         let new_fate = |name: &Sha256, row: &FetchedFile| match (there.contains_key(name), row.fate) {
             (true, RemoteFate::Missing) => Some(RemoteFate::Present),
             (false, RemoteFate::Present | RemoteFate::Missing) if !is_complete => None,
+            (false, RemoteFate::Missing) if may_return(row) => None,
             (false, fate) if fate == RemoteFate::Present || row.is_long_gone(now_ms) => Some(RemoteFate::Missing),
             _ => None,
         };

@@ -4,7 +4,7 @@
 //! a file disappear, a removal has exposed another, or a listing has had a name twice. Identical messages can fake it, so it needs
 //! two files, and several downloads of the first. It ends with the day, and when a name is there directly after its removal.
 //!
-//! A step that removes nothing would overlook a next message with the same size and time. It tests its folder once, with one file.
+//! A step that removes nothing would overlook a next message with the same size and time. It tests its folder likewise, but only once.
 //!
 //! A server that encrypts each download fails the proof, so only `Delivery.whenInDoubt=ask` requires it of every folder.
 
@@ -45,6 +45,8 @@ enum FolderHabit {
     KeepsFiles,
     /// Like `KeepsFiles`, for steps that remove nothing. This proof lasts.
     RepeatsFiles,
+    /// The first of the two files for that proof has passed.
+    RepeatedOneFile,
     /// Two downloads differed, and a file was still there. Only a person can tell a queue from a server that encrypts each download.
     VariesContents,
 }
@@ -82,6 +84,7 @@ impl Fetching<'_> {
             FolderHabit::Mailbox => "mailbox",
             FolderHabit::KeepsFiles => "keeps",
             FolderHabit::RepeatsFiles => "repeats",
+            FolderHabit::RepeatedOneFile => "repeated",
             FolderHabit::VariesContents => "varies",
         };
         hash(&format!("{word} {} {}", self.address(), folder.to_lowercase()))
@@ -255,8 +258,8 @@ impl Fetching<'_> {
 
         // Empty messages are all equal, and prove nothing.
         let has_contents = self.latest_row(&path).is_some_and(|row| row.checksum != Some(hash("")));
-        let is_first_removal = self.removes() && passes == 0 && file.length <= LARGE_FILE_BYTES;
-        let downloads = if is_first_removal { FIRST_TEST_DOWNLOADS } else { 2 };
+        let is_first = if self.removes() { passes == 0 } else { !self.has_habit(FolderHabit::RepeatedOneFile, &path) };
+        let downloads = if is_first && file.length <= LARGE_FILE_BYTES { FIRST_TEST_DOWNLOADS } else { 2 };
         let mut latest = taken;
         for equal_downloads in 1..downloads {
             match self.read_again(session, latest, equal_downloads, tally).await? {
@@ -267,7 +270,8 @@ impl Fetching<'_> {
         if has_contents && self.removes() {
             self.set_passed_tests(&path, PASSES_NEEDED.min(self.passed_tests(&path) + 1)).await?;
         } else if has_contents {
-            self.note_habit(FolderHabit::RepeatsFiles, &path).await?;
+            let habit = if is_first { FolderHabit::RepeatedOneFile } else { FolderHabit::RepeatsFiles };
+            self.note_habit(habit, &path).await?;
         }
         tally.reread.push(path);
         Ok(latest)

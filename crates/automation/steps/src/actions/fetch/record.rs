@@ -194,6 +194,7 @@ impl Fetching<'_> {
             let sign_of_copy = match self.sign_of_copy(download).await? {
                 Some(CopySign::SameVersion) => return Ok(Novelty::Undecided(MOVED)),
                 Some(CopySign::TimeOfMove) => return Ok(Novelty::Undecided(TOUCHED)),
+                _ if self.has_former_namesake(download) => Some(CopySign::Likely),
                 sign => sign,
             };
             let has_same_contents =
