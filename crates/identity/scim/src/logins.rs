@@ -133,9 +133,9 @@ impl Provisioner<'_> {
         self.source.admit(log, side, person).await
     }
 
-    /// Okta reports no change of a deactivated user's groups. A login without any mapped group shows nothing, as its claim may be off.
+    /// Okta reports no change of a deactivated user's groups. A login without any group shows nothing, as its claim may be off.
     fn keeps_former_group(&self, state: &State, id: u64, login: &Person) -> bool {
-        if sign_on_days(state).is_none() || !self.source.maps(login) {
+        if sign_on_days(state).is_none() || login.groups.is_empty() {
             return false;
         }
         let tables = state.integrations.provisioning();
