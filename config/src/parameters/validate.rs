@@ -140,7 +140,8 @@ fn parse(parameter: &Parameter, text: &str) -> Option<Value> {
         }
         Kind::PublicUrl => {
             let text = text.to_lowercase().trim_end_matches('/').to_owned();
-            let is_url = text.len() <= 200 && text.starts_with("https://") && is_origin(&text);
+            let is_url =
+                text.len() <= 200 && text.strip_prefix("https://").is_some_and(has_valid_port) && is_origin(&text);
             (text.is_empty() || is_url).then_some(Value::Text(text))
         }
         Kind::Colour => {
@@ -224,6 +225,11 @@ fn is_origin(text: &str) -> bool {
     host.is_some_and(|host| !host.is_empty() && host.bytes().all(allowed))
 }
 
+fn has_valid_port(host: &str) -> bool {
+    let port = host.rsplit_once(':').filter(|_| !host.ends_with(']'));
+    port.is_none_or(|(name, port)| !name.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0))
+}
+
 fn unknown(name: &str) -> ParameterError {
     let remedy = match problem::nearest(name, catalogue::names()) {
         Some(near) => format!("did you mean {near}?"),
@@ -293,6 +299,11 @@ mod tests {
             (THREADS, "1001", "write 1 to 1000"),
             (THREADS, "-4", "write 1 to 1000"),
             (THREADS, "", "write 1 to 1000"),
+            (
+                "Gateway.publicUrl",
+                "https://a.example:99999",
+                "write an address without a path, such as https://files.example.org",
+            ),
             ("Cluster.mode", "on", "write active, passive or disabled"),
             ("Cluster.Crypto.Alias", "a/b", "write 1 to 64 letters, digits, -, _ or ."),
             ("Cluster.Crypto.Alias", "..", "write 1 to 64 letters, digits, -, _ or ."),

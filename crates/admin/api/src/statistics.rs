@@ -69,6 +69,11 @@ impl TransferStatistics {
         self.failed.saturating_sub(self.failed_runs)
     }
 
+    /// The failed files that nobody has rejected.
+    pub fn faulty_files(&self) -> u64 {
+        self.failed_files().saturating_sub(self.rejected)
+    }
+
     pub fn held_files(&self) -> u64 {
         self.held.saturating_sub(self.held_runs)
     }

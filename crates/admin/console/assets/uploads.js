@@ -125,6 +125,8 @@
 
     done() {
       super.done();
+      if (isLinkWaiting) shared.forgive(this.form);
+      isLinkWaiting = false;
       if (this.form.isConnected) tick(this.target, this.file.size);
       renewSoon();
     }
@@ -145,6 +147,9 @@
     label.append(` /${path} (${size(bytes)})`);
     files.querySelector("legend")?.after(label);
   }
+
+  // The form of the link shows that it waits for uploads.
+  let isLinkWaiting = false;
 
   let renewal = 0;
   // One request serves all files that arrive together.
@@ -176,6 +181,7 @@
       event.preventDefault();
       event.stopPropagation();
       shared.forgive(link);
+      isLinkWaiting = true;
       shared.complain(link, "", "Not all files have arrived. Wait for the uploads, or cancel them.");
     });
   }

@@ -1,6 +1,7 @@
 //! Turns audit log rows into sentences.
 
 use flotilla_api::AuditView;
+use flotilla_api::sentences::setting_groups::{GROUPS, SettingGroup};
 
 /// Logins, logouts, reads and housekeeping, which a list of changes omits.
 pub(super) const NO_CHANGES: &[&str] =
@@ -198,6 +199,15 @@ pub(super) fn deed(row: &AuditView) -> String {
             // An operation from a later release, seen during a rolling upgrade.
             None => format!("{operation} {subject}"),
         },
+    }
+}
+
+/// Like [`deed`], with a setting's label in place of the parameter's name.
+pub(super) fn plain_deed(row: &AuditView) -> String {
+    let mut settings = GROUPS.iter().flat_map(SettingGroup::settings);
+    match settings.find(|(name, _)| *name == row.subject && row.operation == "parameter.set") {
+        Some((_, label)) => deed(&AuditView { subject: format!("“{label}”"), ..row.clone() }),
+        None => deed(row),
     }
 }
 

@@ -361,7 +361,7 @@ account_settings! {
             name: "links",
             before: Some("links_before"),
             label: "Who may mail links",
-            hint: "A link gives files to somebody without a login, or asks for files. Needs the parameter `Links.enabled`.",
+            hint: "A link gives files to somebody without a login, or asks for files. Links must also be allowed in the settings.",
         },
     }
 

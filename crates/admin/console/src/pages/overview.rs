@@ -124,7 +124,7 @@ impl Latest {
     }
 
     fn deed(&self, row: &AuditView) -> String {
-        audit_text::deed(row)
+        audit_text::plain_deed(row)
     }
 }
 

@@ -94,7 +94,7 @@ impl StatisticsPage {
 
     fn failed_share(&self) -> String {
         let sum = &self.found.transfers;
-        format!("{:.1} %", sum.failed_files() as f64 / sum.files().max(1) as f64 * 100.0)
+        format!("{:.1} %", sum.faulty_files() as f64 / sum.files().max(1) as f64 * 100.0)
     }
 
     /// The time since which no events are missing, if the journal has dropped some within the period.
@@ -121,7 +121,7 @@ async fn show(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -
         "account" => SortKey::Text(&row.account),
         "files" => SortKey::Number(row.transfers.files()),
         "size" => SortKey::Number(row.transfers.bytes),
-        "failed" => SortKey::Number(row.transfers.failed_files()),
+        "failed" => SortKey::Number(row.transfers.faulty_files()),
         _ => SortKey::Number(to_ms(row.begins_at)),
     });
     if list.is_table() {
@@ -189,8 +189,8 @@ pub(super) fn arrival_lines(found: &[(u64, TransferStatistics)]) -> Vec<Line> {
     // The position of a line determines its colour.
     vec![
         line("processed", TransferStatistics::done_files),
-        line("failed", TransferStatistics::failed_files),
-        line("held or not delivered", |one| one.held_files() + one.undelivered),
+        line("failed", TransferStatistics::faulty_files),
+        line("held or not delivered", |one| one.held_files() + one.undelivered + one.rejected),
         line("in progress", TransferStatistics::open_files),
     ]
 }

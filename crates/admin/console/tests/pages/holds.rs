@@ -81,7 +81,7 @@ async fn a_delegate_decides_about_the_files_of_their_own_accounts_only() {
     assert!(page.contains("Rejected</strong> by dora: sent by mistake"), "{page}");
     assert!(page.contains(">Rejected</span>"), "{page}");
     let log = console.read("/console/files").await;
-    assert!(log.contains("1 failed, including 1 rejected"), "{log}");
+    assert!(log.contains("none failed, 1 rejected"), "{log}");
     let rejected = dora.transfer(3).await.unwrap();
     assert!(rejected.is_rejected && rejected.state.starts_with("Failed"), "{rejected:?}");
     assert_eq!(rejected.holds[0].copies, None);

@@ -8,6 +8,7 @@ use flotilla_model::{ChangeKind, State, Transfer, TransferId, TransferState, del
 use super::question::{CaseAnswer, WorkKind};
 
 const REPETITION: &str = " A receiver that has a copy gets a second one, so it may pay twice, or lose a later version.";
+const CERTAIN_REPETITION: &str = " The receiver already has a copy. It gets a second one, and may pay twice.";
 
 #[derive(Default)]
 pub(super) struct HoldFacts {
@@ -28,6 +29,8 @@ pub(super) struct HoldFacts {
     has_covering_copy: bool,
     /// The fate of a copy is unknown, for example because it is on its way.
     may_have_arrived: bool,
+    /// An identical file has reached every destination of this one.
+    has_delivered_copy: bool,
     can_withdraw: bool,
     /// The numbers of the copies that a release can withdraw, unless that is only the named twin.
     other_versions: Vec<String>,
@@ -66,7 +69,8 @@ impl HoldFacts {
             destination: event.destination.clone(),
             twin: twin.map(|earlier| earlier.path.clone().unwrap_or_else(|| "another file".to_owned())),
             has_same_bytes,
-            has_covering_copy: has_covering_copy(state, event),
+            has_covering_copy: has_copy_at_all_destinations(state, event, |row| covered_destinations(state, row)),
+            has_delivered_copy: has_copy_at_all_destinations(state, event, reached_destinations),
             may_have_arrived: hold.earlier_deliveries.iter().any(|line| line.contains("may have")),
             can_withdraw: hold.withdrawable.is_some(),
             other_versions: other_versions(hold),
@@ -77,6 +81,10 @@ impl HoldFacts {
         }
     }
 
+    fn is_certain_repetition(&self) -> bool {
+        self.is_repetition && self.has_delivered_copy && self.has_same_bytes == Some(true) && !self.is_of_several_files
+    }
+
     pub(super) fn headline(&self) -> String {
         let only_to = self.destination.as_ref().filter(|_| !self.has_held_siblings);
         let to = only_to.map(|name| format!(" to {name}")).unwrap_or_default();
@@ -85,6 +93,11 @@ impl HoldFacts {
             Some(twin) if !self.other_versions.is_empty() && !self.is_repetition => {
                 format!(
                     "This looks like a further version of {twin}, and an earlier one is still open. Which one should be sent{to}?"
+                )
+            }
+            Some(twin) if self.is_certain_repetition() => {
+                format!(
+                    "This is a second copy of {twin}, which has already been delivered. Should it be sent{to} again?"
                 )
             }
             Some(twin) if self.can_withdraw && self.is_repetition => format!(
@@ -161,7 +174,7 @@ impl HoldFacts {
                 " Deliveries to other destinations that are held for the same reason may continue too.";
         }
         if self.is_repetition {
-            answer.consequence += REPETITION;
+            answer.consequence += if self.is_certain_repetition() { CERTAIN_REPETITION } else { REPETITION };
             answer.style = "danger";
         }
         answer
@@ -185,17 +198,24 @@ impl HoldFacts {
     }
 }
 
-/// Whether an identical file has reached every destination of this one, or has an open delivery to it.
+/// Whether the `destinations` of an identical file include every destination of this one.
 /// The hold names the first copy, but a later one may have been delivered in its place.
-fn has_covering_copy(state: &State, event: &EventView) -> bool {
+fn has_copy_at_all_destinations(
+    state: &State,
+    event: &EventView,
+    destinations: impl Fn(&Transfer) -> Vec<Addressee>,
+) -> bool {
     let Some(own) = event.transfer.and_then(|id| state.transfer(id)) else { return false };
     let mut owed = delivery_counts(own);
     owed.retain(|to, _| !matches!(to, Addressee::Undecided | Addressee::Mailbox));
     let copies = gate::known_copies(state, own.id).filter_map(|id| state.transfer(id));
     let identical = copies.filter(|row| row.id != own.id && row.account == own.account && row.sha256 == own.sha256);
-    identical
-        .map(|row| covered_destinations(state, row))
-        .any(|covered| !owed.is_empty() && owed.keys().all(|to| covered.contains(to)))
+    identical.map(destinations).any(|covered| !owed.is_empty() && owed.keys().all(|to| covered.contains(to)))
+}
+
+fn reached_destinations(row: &Transfer) -> Vec<Addressee> {
+    let counts = delivery_counts(row).into_iter().filter(|_| row.standing().state == TransferState::Processed);
+    counts.filter(|(_, count)| *count > 0).map(|(to, _)| to).collect()
 }
 
 /// A failed delivery counts while it can be retried. A held one does not, because it may be rejected too.
@@ -237,6 +257,13 @@ mod tests {
         let facts = HoldFacts { can_withdraw: true, is_repetition: true, ..identical() };
         assert!(facts.headline().contains("a receiver may already have"));
         assert_eq!(facts.answers()[0].deed, "reject");
+    }
+
+    #[test]
+    fn a_copy_that_has_arrived_is_no_matter_of_doubt() {
+        let facts = HoldFacts { has_delivered_copy: true, ..paid() };
+        assert!(facts.headline().contains("has already been delivered"));
+        assert!(facts.answers()[1].consequence.ends_with(CERTAIN_REPETITION));
     }
 
     #[test]

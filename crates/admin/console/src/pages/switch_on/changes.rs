@@ -15,6 +15,8 @@ use crate::pages::parameters::mail;
 use crate::resources::{accounts, administrators, settings_form};
 use crate::server::{Body, Precondition};
 
+pub(super) const COMPANY: &str = "PartnerPage.company";
+
 pub(super) struct AcceptedOffer {
     pub(super) visitor: Visitor,
     pub(super) fields: BTreeMap<String, String>,
@@ -82,12 +84,17 @@ impl AcceptedOffer {
             let name = name.to_owned();
             changes.push(BulkParameterChange { name, node: None, value: Some(value), expected_version: None });
         }
+        if let Some(company) = self.value("company").filter(|_| needs.contains(&Need::PublicAddress)) {
+            let name = COMPANY.to_owned();
+            changes.push(BulkParameterChange { name, node: None, value: Some(company), expected_version: None });
+        }
         if changes.is_empty() {
             return Ok(());
         }
         let result = settings_form::save(&self.visitor.admin, self.visitor.administer()?, server, changes).await;
         result.map(drop).map_err(|error| match error.field.as_deref() {
             Some(parameter_names::PUBLIC_URL) => error.at("public_address"),
+            Some(COMPANY) => error.at("company"),
             Some(parameter_names::MAIL_OPERATORS) => error.at("operators"),
             _ => error,
         })

@@ -53,6 +53,10 @@ impl<'a> FeatureOffer<'a> {
         matches!(self.needs[..], [Need::Outbox] | [Need::Outbox, Need::FileRight])
     }
 
+    fn lacks_company(&self) -> bool {
+        self.frame.state.parameters.effective(changes::COMPANY, None).is_none()
+    }
+
     fn new_mail_server(&self) -> MailServerFields {
         MailServerFields::blank(&self.frame.state)
     }
