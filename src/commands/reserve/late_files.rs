@@ -75,7 +75,9 @@ fn with_report(restored: &RestoredLateFiles) -> String {
         ));
     }
     if restored.can_trust_guards {
-        parts.push("The guards have the old cluster's whole memory again. Run 'flotilla guard trust'.".to_owned());
+        let advice = "The guards have the old cluster's whole memory again. Run 'flotilla guard trust'. \
+                      If you have imported encrypted files, that also ends the holds for those.";
+        parts.push(advice.to_owned());
     }
     parts.join("\n\n")
 }

@@ -69,3 +69,24 @@ async fn of_two_equal_payments_exactly_one_passes_although_the_primary_dies() ->
     scene.upload(0, "alice", "rent", b"470003;9.00\n470004;1.00\n".to_vec()).await?;
     scene.shows("transfer list --state held", "rent begins like transfer").await.map(drop)
 }
+
+#[tokio::test]
+async fn an_archive_that_a_guard_has_compared_unopened_is_not_unpacked_for_a_delivery() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    scene.partner("host", &[]).await?;
+    let steps = "--step 'guard same=contents' --step decompress --step publish=host";
+    let refusal = scene.refusal(&format!("route set alice {steps}")).await?;
+    assert!(refusal.contains("add a guard directly after decompress"), "{refusal}");
+
+    scene.run("route set alice --step 'guard same=contents'").await?;
+    let steps = "--step 'select names=*.gz' --step decompress --step publish=host";
+    scene.run(&format!("schedule set alice pay --every 1h --paused {steps}")).await?;
+    let folder = tempfile::tempdir()?;
+    let archive = super::shell(folder.path(), "echo 10.00 | gzip").await?;
+    scene.upload(0, "alice", "pay.gz", archive).await?;
+    scene.shows("guard list", "\"files\":1").await?;
+    scene.run("schedule run alice pay").await?;
+    scene.shows("queue list", "a guard has compared pay.gz only before decompress").await?;
+    assert!(scene.paths("host").await?.is_empty());
+    Ok(())
+}

@@ -32,13 +32,13 @@ fn two_forms_in_share(state: &State, steps: &[Step], accounts: &[AccountName]) -
     ))
 }
 
-fn readable_report(state: &State, steps: &[Step], accounts: &[AccountName]) -> Option<String> {
+pub(crate) fn readable_report(state: &State, steps: &[Step], accounts: &[AccountName]) -> Option<String> {
     ReconcileStep::position_for_operators(steps)?;
     afterwards_of(steps).filter(|(_, afterwards)| afterwards.keeps_results())?;
     let account = accounts.iter().find(|account| state.logins_of(account).any(Login::is_enabled))?;
     Some(format!(
         "the report names other partners' files, and stays where the logins of {account} can read it: \
-         keep it only in an internal account"
+         keep it in an account without enabled logins, and send or publish it from there"
     ))
 }
 

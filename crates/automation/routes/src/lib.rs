@@ -14,6 +14,7 @@
 //! | `idle_routes`, `other_memories` | warnings: a receiver's route that does not start, and earlier files that a guard cannot see |
 //! | `receivers`, `publish_loops` | the receivers that `publish` finds, and routes that would start each other forever |
 //! | `setting_warnings` | valid settings that can lose or damage files |
+//! | `hazards` | the warnings that a new cluster turns into refusals |
 //! | `exposure` | reports and unconverted files that a login could download |
 //! | `sharing` | routes that hide each other, and partners' files that replace each other |
 //! | `retention` | the files that a deleting schedule would delete |
@@ -54,6 +55,7 @@ mod exposure;
 mod fetching;
 mod firings;
 mod guarding;
+mod hazards;
 mod idle_routes;
 mod kinds;
 mod names;
@@ -102,6 +104,7 @@ pub use flotilla_values::Decimal;
 pub use guarding::{
     check_guard_positions, check_guard_protection, check_guarded_input, guard_check, wait_before_guard,
 };
+pub use hazards::{RouteUsers, overwriting_partners, route_hazards};
 pub use idle_routes::idle_route_warning;
 pub use kinds::*;
 pub use names::{Naming, NamingError};

@@ -153,15 +153,21 @@ impl PublishStep {
 
 /// A warning for each step with which a file can choose among all accounts.
 pub fn receiver_warnings(steps: &[Step]) -> Vec<String> {
+    unlimited_receivers(steps).map(|error| error.message).collect()
+}
+
+pub(crate) fn unlimited_receivers(steps: &[Step]) -> impl Iterator<Item = crate::OrderError> {
     let is_unlimited = |step: &Step| matches!(StepChange::of(step), Some(StepChange::Publish(step)) if step.group.is_none() && step.fixed_account().is_none());
     let unlimited = steps
         .iter()
-        .zip(1..)
-        .filter(|(step, _)| step.kind() == "publish" && !step.makes_members() && is_unlimited(step));
-    let warning = |(_, number): (&Step, u32)| {
-        format!("with step {number}, a file can name any account as its receiver: set group to limit that")
-    };
-    unlimited.map(warning).collect()
+        .enumerate()
+        .filter(move |(_, step)| step.kind() == "publish" && !step.makes_members() && is_unlimited(step));
+    unlimited.map(|(position, _)| {
+        let number = position + 1;
+        let message =
+            format!("with step {number}, a file can name any account as its receiver: set group to limit that");
+        crate::OrderError::at(position, message)
+    })
 }
 
 /// Names a route that an account has, which may be a shared one.

@@ -82,7 +82,7 @@ pub fn repeats_files(route: &Route) -> bool {
     leaves_selection(route) || crate::reading::with_unmet_conditions(&route.steps).into_iter().any(repeats)
 }
 
-fn leaves_selection(route: &Route) -> bool {
+pub(crate) fn leaves_selection(route: &Route) -> bool {
     if crate::afterwards::clears_originals(&route.steps) {
         return false;
     }

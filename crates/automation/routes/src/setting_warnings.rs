@@ -8,7 +8,7 @@ use flotilla_timetable::Holidays;
 use crate::afterwards::{afterwards_of, clears_originals};
 use crate::converting::may_convert_twice;
 use crate::kinds::begins_with_bare_m;
-use crate::{CommandStep, NextFiles, ScheduleStep, SelectStep, StepChange, StepEffects, Times};
+use crate::{CommandStep, NextFiles, OrderError, ScheduleStep, SelectStep, StepChange, StepEffects, Times};
 
 /// A week, less a margin for several runs on one day and for daylight saving.
 const LONG_GAP_MS: u64 = 6 * 86_400_000;
@@ -28,7 +28,7 @@ pub fn setting_warnings(steps: &[Step]) -> Vec<String> {
             _ => {}
         }
     }
-    warnings.extend(lasting_trigger(steps));
+    warnings.extend(lasting_trigger(steps).map(|error| error.message));
     warnings.extend(uncounted_deletions(steps));
     warnings.extend(readable_members(steps));
     warnings.extend(expiring_copy(steps));
@@ -61,18 +61,18 @@ fn expiring_copy(steps: &[Step]) -> Option<String> {
     (has("share") && !is_kept && !is_passed_on).then(|| warning.to_owned())
 }
 
-fn lasting_trigger(steps: &[Step]) -> Option<String> {
+pub(crate) fn lasting_trigger(steps: &[Step]) -> Option<OrderError> {
     let warning = "the files that wait-for finds stay in their folder, so a later run that awaits the same names \
-                   will not wait: set include and move or delete them, or use unique names";
+                   will not wait: set include and move or delete them, or set stays if the names are unique or the files are permanent";
     let normal = steps.split(|step| *step == Step::OnFailure).next()?;
     let leaves_files = |position: usize| {
         let Some(StepChange::WaitFor(wait)) = StepChange::of(&normal[position]) else { return false };
         let later = &normal[position + 1..];
         let mut selections = (0..later.len()).filter(|at| later[*at].kind() == "select");
         let is_removed = (wait.include && removes_files(later)) || selections.any(|at| removes_files(&later[at + 1..]));
-        !is_removed
+        !is_removed && !wait.stays
     };
-    (0..normal.len()).any(leaves_files).then(|| warning.to_owned())
+    (0..normal.len()).find(|position| leaves_files(*position)).map(|position| OrderError::at(position, warning))
 }
 
 /// Whether the files that the first of these steps gets can lose their present names.

@@ -16,7 +16,7 @@ const ROUTES: &str = r#"{
     "min_size": "1kB", "max_size": "5MB", "metadata": ["protocol=sftp", "source=10.*"]},
   {"type": "checksum", "reads_file": true},
   {"type": "scan", "scanner": "av"},
-  {"type": "wait-for", "names": ["{stem}.done", "b"], "folder": "marks", "timeout": "90min", "include": true},
+  {"type": "wait-for", "names": ["{stem}.done", "b"], "folder": "marks", "timeout": "90min", "include": true, "stays": true},
   {"type": "publish", "account": "ann", "folder": "out", "replaces": true},
   {"type": "publish", "variable": "number={part:2}", "group": "banks", "folder": "{receiver.branch}", "name": "p{name}", "starts_route": true},
   {"type": "webhook", "url": "https://a.example/?a=1&b=2", "ca_pem": "CA", "timeout_ms": 1234, "idempotent": true},
@@ -100,7 +100,7 @@ const ROUTES: &str = r#"{
 "file.scheduled.select": [
   {"type": "schedule", "every": "2h"},
   {"type": "select", "folder": "old", "names": ["*.a"], "older_than": "36h", "fetched_before": "1h", "recursive": true, "required": true,
-    "imported": true},
+    "imported": true, "repeats": true, "archives": true},
   {"type": "move", "folder": "older"}
 ]}"#;
 

@@ -6,6 +6,7 @@
 //! | `files`, `unavailable_files`, `account_sessions`, `connections`, `account_uploads`, `quarantine`, `erasure`, `record_erasure` | their files, sessions and unfinished uploads |
 //! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `integration_search`, `site_checks`, `site_failures`, `site_pause`, `site_probe`, `pgp_keys`, `as2`, `mappings`, `providers` | file processing |
 //! | `shared_routes`, `route_reach`, `route_versions` | routes for many accounts; the saved versions of routes |
+//! | `route_hazards` | loops, and routes that can double, lose or misdeliver a file |
 //! | `route_drafts`, `route_failures` | the checks, the preview and the failed events behind the console's route editor |
 //! | `settings_check` | the checks of texts and references that requests and the configuration file share |
 //! | `owner_cursor` | the pages of lists that have some rows for each account |
@@ -119,6 +120,7 @@ pub mod resubmission;
 pub mod reviews;
 pub mod route_drafts;
 pub mod route_failures;
+mod route_hazards;
 mod route_reach;
 pub mod route_test;
 pub mod route_versions;

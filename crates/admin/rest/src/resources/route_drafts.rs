@@ -154,10 +154,8 @@ impl RouteProposal {
             noted(&mut errors, shared_routes::check_shared(state, &wanted));
         }
         if let Some(kind) = &kind {
-            let former = state.routes.route_in_use(account.as_ref(), kind).unwrap_or_default();
-            let protection = || routes::check_protection(state, &wanted.route.steps, &former.route.steps);
-            noted(&mut errors, routes::check_order(kind, &wanted.route.steps).and_then(|()| protection()));
-            noted(&mut errors, routes::check_loops(state, account.as_ref(), kind, &wanted));
+            let hazards = || super::route_hazards::check(state, account.as_ref(), kind, &wanted);
+            noted(&mut errors, routes::check_order(kind, &wanted.route.steps).and_then(|()| hazards()));
         }
         match kind {
             Some(kind) if errors.is_empty() => Ok(CheckedRoute { key: (account, kind), wanted }),

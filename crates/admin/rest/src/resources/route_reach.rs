@@ -100,18 +100,8 @@ pub(crate) fn link_warning(state: &State, steps: &[Step], accounts: &[AccountNam
 
 fn warnings(state: &State, kind: &KindPattern, steps: &[Step], accounts: &[AccountName]) -> Vec<String> {
     let mut warnings = Vec::new();
-    if let Some(position) = flotilla_routes::replaces_across_partners(steps).filter(|_| accounts.len() > 1) {
-        warnings.push(format!(
-            "step {} can replace one partner's file with another's: use {{account}} in its folder or name, or remove replaces",
-            position + 1
-        ));
-    }
-    if let Some((position, [one, other])) = flotilla_routes::colliding_partners(state, steps, accounts) {
-        warnings.push(format!(
-            "step {} can replace files of {one} with those of {other}, because both have the same values: change one, or use {{account}}",
-            position + 1
-        ));
-    }
+    let users = flotilla_routes::RouteUsers { accounts, is_shared: accounts.len() > 1 };
+    warnings.extend(flotilla_routes::overwriting_partners(state, steps, users).map(|error| error.message));
     if kind.schedule_name().is_some() {
         if flotilla_routes::repeats_files(&Route { steps: steps.to_vec(), ..Route::default() }) {
             warnings.push("no step moves or deletes the selected files, so each run selects them again".to_owned());

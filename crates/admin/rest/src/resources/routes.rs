@@ -241,38 +241,12 @@ async fn check_steps(admin: &Admin, account: &AccountName, kind: &KindPattern, s
     let state = admin.fresh_view().await?.state;
     check_against(&state, steps, find(&state, account, kind).map_or(&[][..], |route| &route.steps[..]))?;
     let route = Route { steps: steps.to_vec(), ..Route::default() };
-    check_loops(&state, Some(account), kind, &RouteVersion { route: route.into(), ..RouteVersion::default() })
-}
-
-/// Refuses a route whose published files would start it, or another route, again and again. A route that already does so can be changed.
-pub(super) fn check_loops(
-    state: &State,
-    account: Option<&AccountName>,
-    kind: &KindPattern,
-    wanted: &RouteVersion,
-) -> Result<(), ApiError> {
-    check_new_loops(state, account, kind, wanted, || {
-        let mut next = state.clone();
-        // The real command reports a rejection.
-        let _ = next.apply(&put_command(account.cloned(), kind.clone(), wanted, None));
-        next
-    })
-}
-
-/// Like [`check_loops`]. `next` builds the state that has the wanted route.
-pub(super) fn check_new_loops(
-    state: &State,
-    account: Option<&AccountName>,
-    kind: &KindPattern,
-    wanted: &RouteVersion,
-    next: impl FnOnce() -> State,
-) -> Result<(), ApiError> {
-    let check = |state: &State| flotilla_routes::check_publish_loops(state, account, kind);
-    if !wanted.route.steps.iter().any(|step| step.kind() == "publish" && step.is_automation()) || check(state).is_err()
-    {
-        return Ok(());
-    }
-    check(&next()).map_err(|error| ApiError::invalid(format!("steps[{}].starts_route", error.position), error.message))
+    super::route_hazards::check(
+        &state,
+        Some(account),
+        kind,
+        &RouteVersion { route: route.into(), ..RouteVersion::default() },
+    )
 }
 
 /// Saves the route of an account, or without an account a shared one.
@@ -301,16 +275,8 @@ pub(super) fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), ApiE
     flotilla_routes::check_order(kind, steps).map_err(misplaced_step)
 }
 
-fn misplaced_step(error: flotilla_routes::OrderError) -> ApiError {
+pub(super) fn misplaced_step(error: flotilla_routes::OrderError) -> ApiError {
     ApiError::invalid(format!("steps[{}].type", error.position), error.message)
-}
-
-/// A stored route whose guard protects only some deliveries can still be paused, changed and applied again.
-pub(super) fn check_protection(state: &State, steps: &[Step], former: &[Step]) -> Result<(), ApiError> {
-    if !state.parameters.asks_when_in_doubt() || flotilla_routes::check_guard_protection(former).is_err() {
-        return Ok(());
-    }
-    flotilla_routes::check_guard_protection(steps).map_err(misplaced_step)
 }
 
 /// The checks that depend on the state. `former` holds the route's present steps.
@@ -321,7 +287,6 @@ pub(super) fn check_against(state: &State, steps: &[Step], former: &[Step]) -> R
             steps::check_new(state, step, former).map_err(|error| steps::at_step(position, error))?;
         }
     }
-    check_protection(state, steps, former)?;
     let checked = flotilla_routes::check_new_cron_line(steps, former, now_ms());
     checked.map_err(|error| steps::at_step(0, error))
 }

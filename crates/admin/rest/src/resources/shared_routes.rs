@@ -131,7 +131,7 @@ pub(super) async fn save(
     let former = state.routes.route_in_use(account.as_ref(), &kind).unwrap_or_default();
     routes::check_order(&kind, &wanted.route.steps)?;
     routes::check_against(&state, &wanted.route.steps, &former.route.steps)?;
-    routes::check_loops(&state, account.as_ref(), &kind, &wanted)?;
+    super::route_hazards::check(&state, account.as_ref(), &kind, &wanted)?;
     let command = routes::put_command(account.clone(), kind.clone(), &wanted, expected_version);
     let before = Arc::clone(&state);
     let owner = account.clone();

@@ -1,6 +1,6 @@
 //! Refuses a guard that cannot protect the route's delivery. Stored routes keep running, and the doctor names them.
 
-use flotilla_model::{EventRecord, State, Step, WorkFile, routes};
+use flotilla_model::{EventRecord, FilePath, State, Step, WorkFile, routes};
 
 use crate::{GuardStep, OrderError, StepChange};
 
@@ -27,9 +27,13 @@ pub fn check_guard_positions(steps: &[Step]) -> Result<(), OrderError> {
 /// Finds a guard that protects only some deliveries. A cluster that asks when in doubt refuses such a route, and the others warn of it.
 pub fn check_guard_protection(steps: &[Step]) -> Result<(), OrderError> {
     let steps = normal_steps(steps);
-    let first_guard = steps.iter().position(|step| step.kind() == "guard");
-    if let Some((guard, last)) = first_guard.zip(steps.iter().rposition(Step::passes_file_on))
-        && last < guard
+    let first_guard = (steps.iter().position(|step| guard_of(step).is_some_and(|guard| finds_duplicates(&guard))))
+        .or_else(|| steps.iter().position(|step| step.kind() == "guard"));
+    // A copy or a program before the guard may be a backup or a validation, if a delivery follows.
+    let is_delivery = |earlier: &usize| !matches!(steps[*earlier].kind(), "copy" | "command");
+    if let Some(guard) = first_guard
+        && let Some(last) =
+            passing_before(steps, guard).find(is_delivery).or_else(|| unprotected_steps(steps, guard).last())
     {
         let message = format!(
             "guard cannot hold a file that {} has already passed on: put the guard before step {}",
@@ -39,13 +43,19 @@ pub fn check_guard_protection(steps: &[Step]) -> Result<(), OrderError> {
         return Err(OrderError::at(guard, message));
     }
 
-    let compares_archive = |position: &usize| {
-        guard_of(&steps[*position]).is_some_and(|guard| guard.compares("contents"))
-            && unpacks_unguarded(&steps[position + 1..])
-    };
-    let message = "guard does not see the files that decompress unpacks, so a payment that comes again in another archive would be \
-                   delivered again: add a guard after decompress";
-    (0..steps.len()).find(compares_archive).map_or(Ok(()), |position| Err(OrderError::at(position, message)))
+    for (position, step) in steps.iter().enumerate() {
+        let later = &steps[position + 1..];
+        if guard_of(step).is_some_and(|guard| guard.compares("contents"))
+            && let Some(kind) = unguarded_opening(later)
+        {
+            let message = format!(
+                "guard does not see the results of {kind}, so a payment that comes again in another form would be \
+                 delivered again: add a guard directly after {kind}"
+            );
+            return Err(OrderError::at(position, message));
+        }
+    }
+    Ok(())
 }
 
 /// Refuses to unpack or decrypt a file that another route's guard has compared only in its closed form.
@@ -66,13 +76,15 @@ pub fn check_guarded_input(
         return Ok(());
     }
 
-    let has_guarding_schedule = routes::all_routes_of(state, &run.account).any(|route| {
-        let selection = route.steps.iter().position(|step| step.kind() == "select");
-        selection.is_some_and(|at| route.version != run.route.version && compares_files(&route.steps[at..]))
-    });
+    let has_guarding_schedule = |path: &FilePath| {
+        routes::all_routes_of(state, &run.account).any(|route| {
+            let finds = |step: &Step| run.route.leaves_results_for(index, path, step);
+            route.steps.iter().position(finds).is_some_and(|at| compares_files(normal_steps(&route.steps[at..])))
+        })
+    };
     let is_delivered_here = later.iter().any(Step::passes_file_on);
-    let unprotected =
-        compared.find(|file| is_delivered_here || (state.is_unsent(file.transfer) && !has_guarding_schedule));
+    let unprotected = compared
+        .find(|file| is_delivered_here || (state.is_unsent(file.transfer) && !has_guarding_schedule(&file.path)));
     let Some(file) = unprotected else { return Ok(()) };
     let kind = later[0].kind();
     let message = format!(
@@ -87,37 +99,56 @@ fn normal_steps(steps: &[Step]) -> &[Step] {
     steps.split(|step| *step == Step::OnFailure).next().unwrap_or_default()
 }
 
-/// Whether a guard among the steps looks for duplicates. Members meet the guard of their own route.
-fn compares_files(steps: &[Step]) -> bool {
-    steps.iter().any(Step::makes_members)
-        || steps.iter().filter_map(guard_of).any(|guard| guard.compares("contents") || guard.id.is_some())
+fn finds_duplicates(guard: &GuardStep) -> bool {
+    guard.compares("contents") || guard.compares("name") || guard.id.is_some()
 }
 
-/// Whether the steps after a guard unpack its files for a delivery, and no further guard compares the results.
-fn unpacks_unguarded(later: &[Step]) -> bool {
-    let end = later.iter().position(|step| matches!(step.kind(), "select" | "compress")).unwrap_or(later.len());
-    let Some(unpacking) = later[..end].iter().position(|step| step.kind() == "decompress") else { return false };
-    let is_only_filed = later.iter().rposition(Step::passes_file_on).is_some_and(|last| last < unpacking);
-    !is_only_filed && !compares_files(&later[unpacking..])
+/// Whether a guard compares contents or ids before the last delivery among the steps. Members meet the guard of their own route.
+fn compares_files(steps: &[Step]) -> bool {
+    let end = steps.iter().rposition(Step::passes_file_on).unwrap_or(steps.len());
+    steps.iter().any(Step::makes_members)
+        || steps[..end].iter().filter_map(guard_of).any(|guard| guard.compares("contents") || guard.id.is_some())
+}
+
+/// The kind of a step after a guard that unpacks or decrypts its files for a delivery, if no further guard compares the results.
+fn unguarded_opening(later: &[Step]) -> Option<&'static str> {
+    let is_detached =
+        |step: &Step| matches!(StepChange::of(step), Some(StepChange::Verify(verify)) if verify.signature.is_some());
+    [("decompress", "compress"), ("decrypt", "encrypt"), ("verify", "sign")].into_iter().find_map(
+        |(opening, closing)| {
+            let mut own = later.iter().take_while(|step| step.kind() != "select" && step.kind() != closing);
+            let position = own.position(|step| step.kind() == opening && !is_detached(step))?;
+            let is_only_filed = later.iter().rposition(Step::passes_file_on).is_some_and(|last| last < position);
+            (!is_only_filed && !compares_files(&later[position..])).then_some(opening)
+        },
+    )
 }
 
 fn guard_of(step: &Step) -> Option<GuardStep> {
     if let Some(StepChange::Guard(guard)) = StepChange::of(step) { Some(guard) } else { None }
 }
 
-/// The position of the first delivery before the guard at `position`, if no step after the guard passes the file on.
-fn unprotected_delivery(steps: &[Step], position: usize) -> Option<usize> {
-    if steps[position..].iter().any(Step::passes_file_on) {
-        return None;
-    }
+/// The steps that pass the file on before the guard at `position`, if no step after the guard does.
+fn unprotected_steps(steps: &[Step], position: usize) -> impl Iterator<Item = usize> {
+    let is_last = !steps[position..].iter().any(Step::passes_file_on);
+    passing_before(steps, position).filter(move |_| is_last)
+}
+
+/// The steps that pass a file on which later reaches the guard at `position`.
+fn passing_before(steps: &[Step], position: usize) -> impl Iterator<Item = usize> {
+    let start = steps[..position].iter().rposition(|step| step.kind() == "select").unwrap_or_default();
+    let start = if steps[position..].iter().any(Step::passes_file_on) { start } else { 0 };
     let condition = routes::condition_of(steps, position);
-    (0..position).find(|&earlier| {
-        let step = &steps[earlier];
+    (start..position).filter(move |&earlier| {
         let is_other_branch =
             condition.zip(routes::condition_of(steps, earlier)).is_some_and(|(own, other)| own != other);
-        // A route that guards for a schedule may first archive the file with `copy`, or validate it with `command`.
-        step.passes_file_on() && !matches!(step.kind(), "copy" | "command") && !is_other_branch
+        steps[earlier].passes_file_on() && !is_other_branch
     })
+}
+
+/// A route that guards for a schedule may first archive the file with `copy`, or validate it with `command`.
+fn unprotected_delivery(steps: &[Step], position: usize) -> Option<usize> {
+    unprotected_steps(steps, position).find(|earlier| !matches!(steps[*earlier].kind(), "copy" | "command"))
 }
 
 /// Whether the steps after a guard decrypt its files, and no further guard looks for duplicates among the results.
@@ -162,6 +193,13 @@ mod tests {
             ("copy account=bank; guard same=contents", Some(1)),
             ("command program=pay; guard same=name; on-failure; send site=b", Some(1)),
             ("copy account=backup; guard same=contents; send site=bank", None),
+            ("send site=bank; guard same=contents; send site=reports", Some(1)),
+            ("guard same=contents; verify signed_by=k; send site=bank", Some(0)),
+            ("guard same=contents; verify signed_by=k signature={name}.sig; send site=bank", None),
+            ("guard holds_empty; copy account=bank; guard same=contents", Some(2)),
+            ("when names=*.pdf; send site=post; when names=*.xml; guard same=contents", None),
+            ("guard same=contents; decompress; copy account=bank; guard same=contents", Some(0)),
+            ("guard same=contents; decrypt keys=k; copy account=bank; guard same=contents", Some(0)),
             ("guard same=contents; decompress; send site=bank", Some(0)),
             ("guard same=contents; decompress folder=ready", Some(0)),
             ("decompress; guard same=contents; decompress; send site=bank", Some(1)),

@@ -1,6 +1,7 @@
 //! The steps that find files in the account: `select` and `wait-for`.
 
 use flotilla_config::TimeSpan;
+use flotilla_model::{Feature, Release};
 use flotilla_settings::SettingError;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -30,6 +31,12 @@ pub struct SelectStep {
     /// Also take imported files, although the route passes files on.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub imported: bool,
+    /// Allow the route to deliver the same files at each run, because no step takes them away.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub repeats: bool,
+    /// Confirm that the schedule only archives old files, so that no answer to a sender waits for it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub archives: bool,
 }
 
 impl SelectStep {
@@ -39,13 +46,18 @@ impl SelectStep {
         in_test: InTest::Runs,
         menu: MenuGroup::Get.entry(1, "Select files"),
         verb: "Select",
-        sentence: " the files[names: named {}] in [folder:folder {}|the top folder][recursive: and its subfolders][older_than: that are older than {}][fetched_before:, if downloaded at least {} ago][imported:, also imported ones][required:, and fail if there is none]",
+        sentence: " the files[names: named {}] in [folder:folder {}|the top folder][recursive: and its subfolders][older_than: that are older than {}][fetched_before:, if downloaded at least {} ago][imported:, also imported ones][repeats:, again at each run][archives:, only to archive them][required:, and fail if there is none]",
         usual_settings: &["folder", "names", "older_than", "recursive"],
         ..StepKind::USUAL
     };
 }
 
 impl Declaration for SelectStep {
+    fn check_release(&self, formats: Release) -> Result<(), SettingError> {
+        refuse_before_upgrade(formats, self.repeats, "repeats")?;
+        refuse_before_upgrade(formats, self.archives, "archives")
+    }
+
     fn dry_run(&self, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {
         let Selection { files, remaining, left_out, .. } =
             selected(run.state, run.account, self, run.steps, &run.values, run.values.at_ms)?;
@@ -67,6 +79,9 @@ pub struct WaitForStep {
     pub timeout: Option<TimeSpan>,
     /// The following steps also process these files.
     pub include: bool,
+    /// Allow the files to stay in their folder, where they also count for later runs.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub stays: bool,
 }
 
 impl WaitForStep {
@@ -75,7 +90,7 @@ impl WaitForStep {
         in_test: InTest::Runs,
         menu: MenuGroup::Get.entry(3, "Wait for a file"),
         verb: "Wait",
-        sentence: " for [names:{}|…][folder: in folder {}][timeout:, at most {}][include:, and process those files too]",
+        sentence: " for [names:{}|…][folder: in folder {}][timeout:, at most {}][include:, and process those files too][stays:, which may stay for later runs]",
         usual_settings: &["names", "timeout"],
         ..StepKind::USUAL
     };
@@ -84,6 +99,10 @@ impl WaitForStep {
 impl Declaration for WaitForStep {
     fn effects(&self, usual: StepEffects) -> StepEffects {
         if self.include { StepEffects { next: NextFiles::WithFound, ..usual } } else { usual }
+    }
+
+    fn check_release(&self, formats: Release) -> Result<(), SettingError> {
+        refuse_before_upgrade(formats, self.stays, "stays")
     }
 
     fn check(&self) -> Result<(), SettingError> {
@@ -95,6 +114,14 @@ impl Declaration for WaitForStep {
         let waits = if missing.is_empty() { String::new() } else { format!(" and waits for {}", missing.join(", ")) };
         Ok(Planned::on(format!("finds {{files}}{waits}{}", remark(left_out)), files))
     }
+}
+
+fn refuse_before_upgrade(formats: Release, is_set: bool, name: &'static str) -> Result<(), SettingError> {
+    refuse_if(
+        is_set && !formats.has(Feature::DeliveryGate),
+        name,
+        "this setting is new in 0.11: finish the upgrade first",
+    )
 }
 
 fn remark(text: Option<String>) -> String {

@@ -204,7 +204,8 @@ impl<'a> StepRun<'a> {
             }
             self.wait_for_earlier_events(&step.site).await?;
         }
-        if matches!(change, StepChange::Decompress(_) | StepChange::Decrypt(_)) {
+        let removes_signature = matches!(change, StepChange::Verify(verify) if verify.signature.is_none());
+        if removes_signature || matches!(change, StepChange::Decompress(_) | StepChange::Decrypt(_)) {
             flotilla_routes::check_guarded_input(&self.state(), &self.work.event, self.index as usize, &self.files)
                 .map_err(StepFailure::permanent)?;
         }

@@ -48,7 +48,7 @@ impl StepRun<'_> {
         if !doubts.is_empty() {
             let reason = format!(
                 "a sum or count may be incomplete: {}. Release the file if its values are right. \
-                 If such rows are usual, add |all-rows to the value, and choose its rows with a condition",
+                 If such rows are usual and the value lacks |all-rows, add it, and choose its rows with a condition",
                 listed(doubts.iter())
             );
             return self.hold_for(reason).await;

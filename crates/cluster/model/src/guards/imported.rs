@@ -93,6 +93,9 @@ pub(crate) fn adopt_imports(state: &mut State) -> bool {
     let first = state.guards.unread_imports.first().map(|(account, after)| (account.clone(), after.clone()));
     let Some((account, after)) = first else { return false };
     state.guards.unread_imports.remove(&account);
+    if state.migration.import_of(&account).is_some() {
+        state.doubt_unread_imports(0);
+    }
     let Some(top) = state.files.top(&account) else { return true };
     let mut walk = Walk::after(top, after.as_deref());
     for _ in 0..ENTRIES_PER_STEP {
@@ -144,10 +147,10 @@ fn has_imports(state: &State, event: &EventRecord, since_ms: u64) -> bool {
 
 impl State {
     /// Makes the guards of routes that decrypt hold their files, until a person accepts that imports cannot be compared.
-    pub(crate) fn doubt_unread_imports(&mut self) {
-        if self.parameters.asks_when_in_doubt() && self.parameters.effective(GUARDS_UNREAD_IMPORTS, None).is_none() {
-            let now_ms = self.clock_ms();
-            parameters::set_without_history(self, GUARDS_UNREAD_IMPORTS, "true".to_owned(), "cluster", now_ms);
+    /// The doubt is recorded with `Delivery.whenInDoubt=deliver` too, because that may change while the imports count.
+    pub(crate) fn doubt_unread_imports(&mut self, since_ms: u64) {
+        if self.parameters.effective(GUARDS_UNREAD_IMPORTS, None).is_none_or(|row| row.changed_ms > since_ms) {
+            parameters::set_without_history(self, GUARDS_UNREAD_IMPORTS, "true".to_owned(), "cluster", since_ms);
         }
     }
 }

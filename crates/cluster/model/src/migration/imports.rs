@@ -267,7 +267,7 @@ pub(crate) fn store_imported(
     };
     if crate::legacy::has_gate(state) {
         state.guards.remember_import(account, path.as_str(), &record);
-        state.doubt_unread_imports();
+        state.doubt_unread_imports(state.clock_ms());
     }
     if state.formats().has(crate::Feature::OutsideServers) {
         let key = key_of(state, account, path.as_str());

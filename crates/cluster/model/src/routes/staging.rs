@@ -130,22 +130,35 @@ impl Route {
     /// The places where the steps after a selection may leave the file or its results. Steps that keep the original where it is only
     /// make a side copy.
     fn places_after(&self, selection: usize, start: &ExpectedPlace) -> BTreeSet<ExpectedPlace> {
+        let taking = self.courses_from(selection + 1, start).into_iter().filter(|course| course.takes_original);
+        taking.flat_map(|course| course.others.into_iter().chain(course.present)).collect()
+    }
+
+    /// Whether this `select` finds a result of the steps from `index` on, which begin with the file at `path`.
+    pub fn leaves_results_for(&self, index: usize, path: &FilePath, select: &Step) -> bool {
+        let start = ExpectedPlace { path: path.clone(), has_name: true };
+        let mut results = self
+            .courses_from(index, &start)
+            .into_iter()
+            .flat_map(|course| course.others.into_iter().chain(course.present));
+        results.any(|place| place.is_selected_by(select))
+    }
+
+    fn courses_from(&self, first_step: usize, start: &ExpectedPlace) -> BTreeSet<Course> {
         let first =
             Course { present: Some(start.clone()), others: BTreeSet::new(), is_original: true, takes_original: false };
         let mut courses = BTreeSet::from([first]);
-        let later = self.steps.iter().enumerate().skip(selection + 1);
+        let later = self.steps.iter().enumerate().skip(first_step);
         for (index, step) in later.take_while(|(_, step)| step.kind() != "select" && **step != Step::OnFailure) {
             let may_skip = condition_of(&self.steps, index).is_some() && courses.len() < COURSES_MAX;
             let skipping = if may_skip { courses.clone() } else { BTreeSet::new() };
             courses = courses.into_iter().map(|course| course.after(step, start)).chain(skipping).collect();
         }
-
-        let taking = courses.into_iter().filter(|course| course.takes_original);
-        taking.flat_map(|course| course.others.into_iter().chain(course.present)).collect()
+        courses
     }
 
     /// Whether the route is a clean-up: a schedule without a guard, in which each `select` waits for days.
-    pub(crate) fn only_takes_old_files(&self) -> bool {
+    pub fn only_takes_old_files(&self) -> bool {
         let mut selections = self.steps.iter().filter(|step| step.kind() == "select").peekable();
         selections.peek().is_some() && selections.all(waits_for_days) && !self.has_guard()
     }

@@ -88,8 +88,6 @@ impl Planner<'_> {
         }
         let mut wanted = wanted.filter(|_| list.steps.len() == count && entry.unread.is_empty())?;
         self.check(entry, routes::check_order(&kind, &list.steps))?;
-        let protection = routes::check_protection(&self.state, &list.steps, list.former);
-        self.check(entry, protection)?;
         Arc::make_mut(&mut wanted.route).steps = list.steps;
         if account.is_none() {
             // A route is left without partners when its last account is removed, and the export must stay valid.
@@ -117,12 +115,11 @@ impl Planner<'_> {
         self.put_entry(entry, command, list.secrets)
     }
 
-    /// Refuses a new loop. Call this once all routes are planned, because a later route can end the loop of an earlier one.
-    pub(super) fn check_loops(&mut self, entry: &Entry, before: &State) -> Option<()> {
+    /// Call this once all routes are planned, because a later route can end the loop or the rivalry of an earlier one.
+    pub(super) fn check_hazards(&mut self, entry: &Entry, before: &State) -> Option<()> {
         let (account, kind) = entry.item.route_key().ok()?;
-        let planned = self.state.routes.route_in_use(account.as_ref(), &kind)?;
-        let loops = routes::check_new_loops(before, account.as_ref(), &kind, &planned, || self.state.clone());
-        self.check(entry, loops)
+        let checked = crate::resources::route_hazards::check_change(before, &self.state, account.as_ref(), &kind);
+        self.check(entry, checked)
     }
 
     fn step(&mut self, entry: &Entry, position: usize, mut fields: Fields, list: &mut StepList<'_>) -> Option<Step> {

@@ -180,7 +180,7 @@ impl<'a> Planner<'a> {
             }
         }
         for entry in planned_routes {
-            self.check_loops(entry, &before);
+            self.check_hazards(entry, &before);
         }
         for (entry, shares) in groups {
             self.shared_folders(entry, shares);

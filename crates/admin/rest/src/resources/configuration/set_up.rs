@@ -389,7 +389,7 @@ impl Planner<'_> {
         let mut row = row.ok_or_else(|| ApiError::invalid("", format!("there is no {}", kind.shared_in_words())))?;
         row.accounts.retain(|other| other != name);
         row.accounts.extend(joins.then(|| name.clone()));
-        crate::resources::routes::check_loops(&self.state, None, &kind, &row)?;
+        crate::resources::route_hazards::check(&self.state, None, &kind, &row)?;
         let item = Item::of_route(None, &kind);
         let route = Arc::unwrap_or_clone(row.route);
         let change =

@@ -1,0 +1,63 @@
+//! Refuses a route that would begin to do harm. A stored route that already does so can be changed and applied again.
+
+use flotilla_model::routes::accounts_of_route;
+use flotilla_model::{AccountName, KindPattern, RouteVersion, State};
+use flotilla_routes::{OrderError, RouteUsers};
+
+use super::routes::{misplaced_step, put_command};
+use crate::error::ApiError;
+
+/// Checks the route of an account, or without an account a shared one.
+pub(super) fn check(
+    state: &State,
+    account: Option<&AccountName>,
+    kind: &KindPattern,
+    wanted: &RouteVersion,
+) -> Result<(), ApiError> {
+    let mut next = state.clone();
+    // The real command reports a rejection.
+    let _ = next.apply(&put_command(account.cloned(), kind.clone(), wanted, None));
+    check_change(state, &next, account, kind)
+}
+
+/// Like [`check`], for a state that already has the wanted route.
+pub(super) fn check_change(
+    before: &State,
+    after: &State,
+    account: Option<&AccountName>,
+    kind: &KindPattern,
+) -> Result<(), ApiError> {
+    let Some(wanted) = after.routes.route_in_use(account, kind) else { return Ok(()) };
+    let loops = |state: &State| flotilla_routes::check_publish_loops(state, account, kind);
+    if wanted.route.steps.iter().any(|step| step.kind() == "publish" && step.is_automation()) && loops(before).is_ok() {
+        loops(after)
+            .map_err(|error| ApiError::invalid(format!("steps[{}].starts_route", error.position), error.message))?;
+    }
+
+    let is_unchanged = before.routes.route_in_use(account, kind).is_some_and(|stored| {
+        stored.route.steps == wanted.route.steps && stored.groups == wanted.groups && stored.accounts == wanted.accounts
+    });
+    if is_unchanged || !after.parameters.asks_when_in_doubt() {
+        return Ok(());
+    }
+    let mut found = hazards(after, account, kind);
+    if !found.is_empty() {
+        let known = hazards(before, account, kind);
+        found.retain(|one| known.iter().all(|stored| cause_of(stored) != cause_of(one)));
+    }
+    found.into_iter().next().map_or(Ok(()), |error| Err(misplaced_step(error)))
+}
+
+fn hazards(state: &State, account: Option<&AccountName>, kind: &KindPattern) -> Vec<OrderError> {
+    let Some(row) = state.routes.route_in_use(account, kind) else { return Vec::new() };
+    let shared = state.routes.shared_routes().get(kind).filter(|_| account.is_none());
+    let members = shared.into_iter().flat_map(|shared| accounts_of_route(state, shared));
+    let accounts: Vec<_> = members.chain(account).cloned().collect();
+    let users = RouteUsers { accounts: &accounts, is_shared: account.is_none() };
+    flotilla_routes::route_hazards(state, &row.route.steps, users)
+}
+
+/// The message without its remedy and the numbers of steps.
+fn cause_of(hazard: &OrderError) -> String {
+    hazard.message.chars().take_while(|letter| *letter != ':').filter(|letter| !letter.is_ascii_digit()).collect()
+}
