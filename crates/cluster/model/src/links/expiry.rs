@@ -13,14 +13,13 @@ pub(crate) fn report_unused(state: &mut State, id: GrantId, grant: &Grant) {
         let is_stored = state.has_live_contents(file.blob);
         let remedy = if is_stored { "" } else { ", which may no longer be stored, except in the archive" };
         lines.push(format!("- {}, number {}{remedy}", file.path, file.transfer));
-        unused.push(file.transfer);
-        unused.extend(state.gate.packed_in(file.transfer, file.blob));
+        unused.push((file.transfer, file.blob));
     }
     if lines.is_empty() || !state.formats().has(Feature::BalancedDays) {
         return;
     }
 
-    state.note_unused_link(unused);
+    state.note_unused_link(&unused);
     let body = format!(
         "Link {id} has expired, and {} has not downloaded these files of {}:\n\n{}\n\n\
          To make a new link, run 'flotilla transfer resubmit' with a file's number.\n\

@@ -281,8 +281,10 @@ pub(crate) fn note_lost_selections(state: &mut State, run: EventId, files: Vec<T
 
 impl State {
     /// Records that a link to these files has expired before their download.
-    pub(crate) fn note_unused_link(&mut self, files: Vec<TransferId>) {
+    pub(crate) fn note_unused_link(&mut self, linked: &[(TransferId, crate::BlobId)]) {
         if is_recording(self) {
+            let packed = linked.iter().flat_map(|(file, contents)| self.gate.packed_in(*file, *contents));
+            let files = linked.iter().map(|(file, _)| *file).chain(packed).collect();
             record(self, vec![(files, FactKind::LinkUnused)]);
         }
     }
