@@ -16,12 +16,21 @@ use crate::{gate, holds, transfers};
 /// An archive may leave thousands of entries for a schedule. Its latest ones stand for the rest.
 const PLACES_MAX: usize = 16;
 
+/// The run, if it is that of a clean-up.
+fn clean_up_of<'a>(state: &'a State, event: &'a EventRecord) -> Option<&'a EventRecord> {
+    Some(state.queue.events().get(&event.run_id()).unwrap_or(event)).filter(|run| run.route.only_archives())
+}
+
+/// A clean-up decides no outcome, unless somebody has been mailed about it.
 fn watched_files(state: &State, event: &EventRecord) -> Vec<TransferId> {
     if state.runs.watches.is_empty() {
         return Vec::new();
     }
     let mut files = transfers::transfers_of_run(state, event);
-    files.retain(|file| watches_of(state, *file).next().is_some());
+    let clean_up = clean_up_of(state, event);
+    files.retain(|file| {
+        watches_of(state, *file).any(|row| clean_up.is_none_or(|run| row.work.runs.contains_key(&run.id)))
+    });
     files
 }
 
@@ -83,6 +92,9 @@ fn note_own_place(state: &mut State, one: &WorkFile) {
 }
 
 pub(crate) fn note_selection(state: &mut State, event: &EventRecord, step: u32, files: &[WorkFile]) {
+    if state.runs.watches.is_empty() || event.route.only_archives() {
+        return;
+    }
     let delivers = event.route.delivers_after(state, step as usize);
     for one in files {
         note_own_place(state, one);
@@ -174,6 +186,7 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
     let own_place = event.file().map(|file| WorkFile { account: event.account.clone(), file: file.clone() });
     let only_checks = own_place.is_some_and(|one| is_left_to_schedule(state, event, &one))
         || gate::unread_upload(state, event).is_some();
+    let is_clean_up = event.route.only_archives();
     let in_other_runs = gate::files_with_part_in_other_runs(state, event, watched);
 
     for file in watched {
@@ -200,7 +213,8 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
             let is_last_run = has_sent && !row.work.places.iter().any(is_passed_on);
             let is_final = (is_last_run || !row.work.places.iter().any(waits)) && !has_open_part;
             let is_skipped = state.transfer(*file).is_some_and(|transfer| transfer.marked_as().is_some());
-            row.work.is_delivered |= is_done && is_final && !is_skipped;
+            let is_about_run = row.since_ms == event.created_ms && row.answers.routes.is_empty();
+            row.work.is_delivered |= is_done && is_final && !is_skipped && (!is_clean_up || is_about_run);
         });
     }
 }
@@ -265,12 +279,34 @@ fn places_left_by(state: &State, event: &EventRecord) -> BTreeMap<TransferId, Wo
     gate::with_packed(state, &files).iter().map(|one| (one.file.transfer, one.clone())).collect()
 }
 
+/// Records the waiting files that a clean-up has taken from the schedule that was going to deliver them.
+fn note_archived(state: &mut State, event: &EventRecord) {
+    if state.runs.watches.is_empty() || !event.route.only_archives() {
+        return;
+    }
+    for file in transfers::transfers_of_run(state, event) {
+        change(state, &event.account, file, |state, row| {
+            if !row.answers.is_closed && !row.work.is_delivered && has_no_prospect(state, row) {
+                row.answers.add(FileOutcome::Failed);
+            }
+        });
+    }
+}
+
+/// Whether no run has the file, and none is going to find it unless somebody puts it back.
+pub(super) fn has_no_prospect(state: &State, row: &OutcomeWatch) -> bool {
+    row.work.runs.is_empty()
+        && !row.answers.has_rejection()
+        && !row.work.places.iter().any(|one| is_awaited(state, one))
+}
+
 /// Call this while the run still has its files and values.
 pub(crate) fn note_end(state: &mut State, event: &EventRecord, end: EventEnd, failure: Option<&str>) {
     if let Some(key) = watch_of_answer(state, event.id).map(OutcomeWatch::key) {
         note_answer_end(state, &key, end);
         return settle_soon(state, key.0);
     }
+    note_archived(state, event);
     let watched = watched_files(state, event);
     if watched.is_empty() {
         return;

@@ -163,7 +163,8 @@ pub(super) fn queue_closing_mails(state: &mut State, ended: &[(OutcomeKey, FileO
                 let is_unproven = outcome == FileOutcome::Accepted && super::corrections::awaits_receipt(state, *file);
                 state.runs.watches.update(&key, |row| {
                     row.notified.remove(&person);
-                    if is_unproven || row.answers.corrections.is_refused || row.succession.unaccepted > 0 {
+                    let may_change = !row.answers.is_closed || row.succession.unaccepted > 0;
+                    if is_unproven || may_change || row.answers.corrections.is_refused {
                         row.answers.corrections.told.insert(person.clone());
                     }
                 });

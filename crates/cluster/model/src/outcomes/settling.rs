@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use super::answer_notices::{note_disproved_answer, queue_answer_mails};
 use super::answers::start_next_answer;
 use super::corrections::{awaits_receipt, follow_refusal};
-use super::facts::is_awaited;
+use super::facts::{has_no_prospect, is_awaited};
 use super::mails::{is_being_sent, queue_closing_mails};
 use super::successors::{has_revocable_successor, outcome_of_successors, tell_senders};
 use super::watch::{FileOutcome, OutcomeKey, OutcomeWatch, WatchTerm, watches_of};
@@ -91,14 +91,10 @@ fn final_outcome(state: &State, row: &OutcomeWatch) -> Option<FileOutcome> {
     }
 }
 
-/// Whether the file still exists, but no run is going to find it unless somebody puts it back.
+/// Whether the file still exists, but has missed its run.
 fn is_out_of_reach(state: &State, row: &OutcomeWatch) -> bool {
-    row.work.runs.is_empty()
-        && !row.answers.has_rejection()
-        && state
-            .transfer(row.file.transfer)
-            .is_some_and(|upload| upload.account == row.account && upload.has_missed_run())
-        && !row.work.places.iter().any(|one| is_awaited(state, one))
+    let upload = state.transfer(row.file.transfer).filter(|upload| upload.account == row.account);
+    upload.is_some_and(|upload| upload.has_missed_run()) && has_no_prospect(state, row)
 }
 
 /// Whether the owner of a shared folder may still be downloading a file that has been deleted.
@@ -122,6 +118,11 @@ fn examine(state: &mut State, key: &OutcomeKey, due: &mut VecDeque<OutcomeKey>) 
     let had_answered = row.answers.last_started() == Some(FileOutcome::Accepted);
     let needs_correction = follow_refusal(state, &mut row);
     let end = final_outcome(state, &row);
+    let is_stranded = end.is_none() && is_out_of_reach(state, &row);
+    // The people who were told that the file is stranded also learn of a better end.
+    if end.is_some_and(|end| end != FileOutcome::Failed) && !row.answers.is_closed && !had_answered {
+        row.notified.append(&mut row.answers.corrections.told);
+    }
     if row.is_accepted() {
         row.answers.add(FileOutcome::Accepted);
     } else if needs_correction {
@@ -132,7 +133,7 @@ fn examine(state: &mut State, key: &OutcomeKey, due: &mut VecDeque<OutcomeKey>) 
         }
     } else if let Some(outcome) = end.filter(|_| !row.work.is_superseded && !row.answers.is_closed) {
         row.answers.add(outcome);
-    } else if end.is_none() && is_out_of_reach(state, &row) {
+    } else if is_stranded {
         row.answers.add(FileOutcome::Failed);
     }
     row.answers.is_closed = end.is_some();
@@ -141,7 +142,8 @@ fn examine(state: &mut State, key: &OutcomeKey, due: &mut VecDeque<OutcomeKey>) 
     queue_answer_mails(state, &mut row);
 
     let owes_answer = row.answers.next_outcome().is_some();
-    let owes_mail = end.is_some() && !row.notified.is_empty();
+    let news = end.or(is_stranded.then_some(FileOutcome::Failed));
+    let owes_mail = news.is_some() && !row.notified.is_empty();
     let is_restoring = row.restored_ms.is_some_and(|at_ms| state.clock_ms() < at_ms.saturating_add(RESTORE_MS));
     let may_change = if row.is_accepted() {
         awaits_receipt(state, row.file.transfer)
@@ -172,7 +174,7 @@ fn examine(state: &mut State, key: &OutcomeKey, due: &mut VecDeque<OutcomeKey>) 
     let is_mailing = row.mail.is_some_and(|mail| is_being_sent(state, mail));
     row.due_ms = state.clock_ms().saturating_add(pause_ms);
     state.runs.watches.insert(key.clone(), row);
-    end.filter(|_| owes_mail && !is_mailing)
+    news.filter(|_| owes_mail && !is_mailing)
 }
 
 /// Examines the rows that have changed, and in a tick also those whose pause has ended.

@@ -73,12 +73,15 @@ impl State {
         let Some(mut row) = senders.first().and_then(|_| watch_without_answers(self, successor)) else { return };
 
         row.succession.senders = senders.iter().map(OutcomeWatch::key).collect();
-        if self.transfer(successor).is_some_and(|receiver| receiver.marked_as().is_some()) {
+        // The receiver's logins may download a file that no route takes.
+        let is_unrouted = self.transfer(successor).is_some_and(|receiver| receiver.marked_as().is_some());
+        if is_unrouted {
             row.answers.add(FileOutcome::Failed);
         }
         self.runs.watches.insert(row.key(), row);
         let is_only_delivery = passing_steps(&run.route.steps).count() == 1
             && !has_fallback(run)
+            && !is_unrouted
             && self.runs.files().get(&run.id).is_none_or(|files| files.len() == 1);
         for mut sender in senders {
             let succession = &mut sender.succession;

@@ -80,8 +80,12 @@ impl State {
         let WorkFile { account, file } = one;
         // Without the transfer's row, no delivery is proven.
         let ledger = FileLedger::of(self.transfer(file.transfer).map_or(&[], Transfer::facts), u64::MAX);
-        let is_lacking =
-            |to: &Addressee| !ledger.obligations.iter().any(|one| one.is_delivered() && one.destination == to);
+        // A resubmission may have put the file there again.
+        let since_ms = self.file(account, &file.path).map_or(0, |row| row.arrived_ms);
+        let is_lacking = |to: &Addressee| {
+            !ledger.obligations.iter().any(|one| one.is_delivered() && one.destination == to)
+                || ledger.copies.iter().all(|copy| copy.handover.destination != *to || copy.at_ms < since_ms)
+        };
         let staged = crate::gate::routes_after_staging(self, account, &file.path, file.transfer);
         LaterRuns::of(self, account).0.iter().any(|(route, destinations)| {
             (route.takes(&file.path) || staged.contains(route))

@@ -51,7 +51,7 @@ impl ExpectedPlace {
     fn is_selected_by(&self, step: &Step) -> bool {
         let Step::Action { kind: ActionKind::Select, settings } = step else { return false };
         let reach = Reach::of(settings);
-        reach.fetched_before.is_none()
+        reach.is_awaited()
             && if self.has_name { reach.covers(&self.path, "") } else { reach.covers_folder(&self.path, "") }
     }
 }

@@ -47,6 +47,7 @@ pub(super) struct Reach {
     recursive: bool,
     include: bool,
     imported: bool,
+    archives: bool,
     pub(super) fetched_before: Option<serde_json::Value>,
     pub(super) older_than: Option<serde_json::Value>,
 }
@@ -54,6 +55,11 @@ pub(super) struct Reach {
 impl Reach {
     pub(super) fn of(settings: &str) -> Self {
         serde_json::from_str(settings).unwrap_or_default()
+    }
+
+    /// Whether a file may wait for this `select`. Otherwise it only tidies up.
+    pub(super) fn is_awaited(&self) -> bool {
+        self.fetched_before.is_none() && !self.archives
     }
 
     pub(super) fn covers(&self, path: &FilePath, default_folder: &str) -> bool {
@@ -148,6 +154,16 @@ pub(crate) fn passing_steps(steps: &[Step]) -> impl Iterator<Item = &Step> {
 }
 
 impl Route {
+    /// Whether each `select` has `archives`, so that no delivery of the route is the one that a sender waits for.
+    pub(crate) fn only_archives(&self) -> bool {
+        let mut selections = self.steps.iter().filter_map(|step| match step {
+            Step::Action { kind: ActionKind::Select, settings } => Some(settings),
+            _ => None,
+        });
+        let archives = |settings: &String| settings.contains("archives") && Reach::of(settings).archives;
+        selections.next().is_some_and(archives) && selections.all(archives)
+    }
+
     /// The condition of the route's `when` step.
     pub fn selector(&self) -> Option<&Selector> {
         if let Some(Step::When { selector, .. }) = self.steps.first() { Some(selector) } else { None }
@@ -170,7 +186,7 @@ impl Route {
             }
             Step::Action { kind: ActionKind::Select, settings } => {
                 let reach = Reach::of(settings);
-                let takes = reach.fetched_before.is_none() && reach.covers(path, "") && delivers_after(index);
+                let takes = reach.is_awaited() && reach.covers(path, "") && delivers_after(index);
                 takes.then_some(if self.selector().is_some() { Reached::AfterTrigger } else { Reached::BySchedule })
             }
             _ => None,

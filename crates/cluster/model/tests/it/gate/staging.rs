@@ -354,3 +354,54 @@ fn a_cluster_that_asks_takes_no_send_for_the_payment_while_a_schedule_follows() 
         assert_eq!(answered(&mut state), Vec::from_iter(is_awaited.then_some(Failed)), "{schedules:?}");
     }
 }
+
+#[test]
+fn a_clean_up_is_neither_awaited_nor_taken_for_the_payment() {
+    let select = step(ActionKind::Select, r#""folder":"in","older_than":"30d","archives":true"#);
+    let clean_up = route("a", "file.scheduled.s", vec![action(ActionKind::Schedule), select, send()]);
+    for is_paid in [true, false] {
+        let mut state = cluster(guarded_with(step(ActionKind::Send, r#""site":"other""#)));
+        set_when_in_doubt(&mut state, "ask");
+        apply(&mut state, [crate::automation::service("other"), answer_route("a"), clean_up.clone()]);
+        let id = arrives(&mut state, "in/pay.xml", 1);
+        guard(&mut state, id);
+        if is_paid {
+            change(
+                &mut state,
+                id,
+                RunChange::NameAtSite { site: "other".to_owned(), first: 0, paths: vec![path("x")] },
+            );
+            assert!(deliver(&mut state, id));
+        } else {
+            ended(&mut state, id, crate::automation::failed());
+            apply(&mut state, [operate(id, EventAction::Discard)]);
+        }
+        assert!(!report(&state).has_open());
+        assert_eq!(answered(&mut state), if is_paid { vec![Accepted] } else { vec![Failed, Rejected] });
+
+        let run = run_with(&mut state, "in/pay.xml");
+        deliver(&mut state, run);
+        assert!(crate::outcomes::open_answers(&state).is_empty());
+    }
+}
+
+#[test]
+fn a_mail_about_a_hold_is_closed_when_the_file_is_stranded_and_again_when_it_is_paid() {
+    use crate::outcomes::{clerk, closing_mails};
+    let mut state = cluster(vec![action(ActionKind::Guard), step(ActionKind::Copy, r#""folder":"away""#)]);
+    apply(&mut state, [paying("in")]);
+    let id = arrives(&mut state, "in/pay.xml", 1);
+    guard(&mut state, id);
+    change(&mut state, id, RunChange::NoteMail { about: id, person: clerk() });
+    change(&mut state, id, place(&["away/pay.xml"], false));
+    ended(&mut state, id, WorkEnd::Done);
+    apply(&mut state, [remove("a", "in/pay.xml")]);
+    passes(&mut state, 61_000);
+    assert_eq!(closing_mails(&state), [Failed]);
+
+    let mail = claimed(&mut state, 1, 1)[0];
+    ended(&mut state, mail, WorkEnd::Done);
+    apply(&mut state, [relocate("a", "away/pay.xml", "out/pay.xml")]);
+    pay(&mut state, "out/pay.xml");
+    assert_eq!(closing_mails(&state), [Accepted]);
+}
