@@ -138,6 +138,19 @@ fn is_garbled(row: &Row, source: &RowSource) -> bool {
         && DELIMITERS.iter().copied().map(char::from).any(|other| first.contains(other) && has_amount_at(other))
 }
 
+/// Whether the tested fields would match without a byte order mark, or if a short row had no other delimiter in them.
+fn hides_tested_text(row: &Row, source: &RowSource) -> bool {
+    let texts = texts_of(row);
+    let is_short =
+        source.span().is_some_and(|(column, _)| texts.len() <= column) && texts.iter().any(|text| is_figure(text));
+    let cleaned = texts.iter().map(|text| {
+        let text = text.trim_start_matches('\u{feff}');
+        let is_other = |letter: char| is_short && DELIMITERS.iter().any(|one| char::from(*one) == letter);
+        text.split(is_other).next().unwrap_or_default()
+    });
+    !meets_tests(&texts, source) && meets_tests(&cleaned.collect::<Vec<_>>(), source)
+}
+
 /// Whether the entry's amount is only the decimals of one that another delimiter would show, as in `Bob;1250,50`.
 fn is_rest_of_amount(row: &Row, texts: &[Cow<'_, str>], column: usize) -> bool {
     let Some(before) = column.checked_sub(1).filter(|before| may_be_cut(row, *before)) else { return false };
@@ -163,7 +176,11 @@ impl DelimiterSearch {
         if source.tests().next().is_none() {
             return;
         }
-        let first = match resemblance_of(row, source).or_else(|| is_garbled(row, source).then_some(Resemblance::Note)) {
+        let hidden = || hides_tested_text(row, source).then_some(Resemblance::Entry);
+        let first = match resemblance_of(row, source)
+            .or_else(hidden)
+            .or_else(|| is_garbled(row, source).then_some(Resemblance::Note))
+        {
             Some(Resemblance::Entry) => &mut self.first_entry,
             Some(Resemblance::Note) => &mut self.first_note,
             None => return,

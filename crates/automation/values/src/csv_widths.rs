@@ -29,6 +29,10 @@ pub(crate) struct WidthSearch {
     doubtful: Option<ReadPosition>,
     /// Another entry shows that a column of numbers follows the amounts.
     has_second_figure: bool,
+    /// The first entry that reads like `2000,75` in a file with decimal points.
+    typed_comma: Option<ReadPosition>,
+    /// An entry shows that a column of texts follows the amounts.
+    has_second_text: bool,
     /// The first row that no column of numbers explains.
     evident: Option<(ReadPosition, ReadProblem)>,
 }
@@ -46,6 +50,7 @@ pub(crate) fn may_be_cut(row: &Row, column: usize) -> bool {
 fn later_groups<'a>(fields: &'a [Cow<'a, str>]) -> Option<&'a [Cow<'a, str>]> {
     let (first, rest) = fields.split_first()?;
     let is_last = |text: &Cow<'_, str>| {
+        let text = if text.contains(char::is_lowercase) { text.as_ref() } else { without_unit(text) };
         let (units, decimals) = text.split_once('.').unwrap_or((text, "0"));
         has_digits(units, 3..=3) && has_digits(decimals, 1..=usize::MAX)
     };
@@ -111,6 +116,12 @@ impl WidthSearch {
         } else if decimals.is_none_or(|digits| digits.len() > 3) {
             self.has_second_figure |= texts.get(column + 1).is_some_and(|text| is_figure(text));
         }
+        if !row.has_decimal_comma
+            && matches!(fields, [units, cents, ..] if is_whole_number(units) && has_digits(cents, 2..=2))
+        {
+            self.typed_comma.get_or_insert(row.position);
+        }
+        self.has_second_text |= texts.get(column + 1).is_some_and(|text| text.contains(char::is_alphabetic));
         let mut shifts = 1..texts.len().saturating_sub(column);
         keep_wider(&mut self.suspect, row, shifts.find(|shift| is_figure(&texts[column + shift])));
     }
@@ -160,7 +171,7 @@ impl WidthSearch {
         // If all entries are split alike, none is wider.
         let split = self.split.filter(|_| !self.has_second_figure).map(|position| (position, ReadProblem::SplitAmount));
         let Some((position, problem)) = wider.or(self.evident.clone()).or(split) else {
-            if let Some(position) = self.split.or(self.doubtful) {
+            if let Some(position) = self.split.or(self.doubtful).or(self.typed_comma.filter(|_| self.has_second_text)) {
                 remarks.add(RowRemark::PossiblySplit, position);
                 remarks.doubts_total = true;
             }

@@ -77,6 +77,17 @@ fn an_unclear_row_of_csv_fails_the_file() {
 }
 
 #[test]
+fn a_unit_or_a_hidden_type_does_not_hide_a_payment() {
+    for amount in ["5,250.00 EUR", "5,250.00€", "5,250.00-"] {
+        let file = format!("a,b,c\nAcme,{amount}\nBolt,80.45,x");
+        fails(CSV, "a=sum(b)", &file, "line 2");
+    }
+    for last in ["D,Dora;500", "\u{FEFF}D;Dora;500"] {
+        fails(CSV, "a=sum(c[a=D])", &format!("a;b;c\nD;Acme;10\n{last}"), "line 3");
+    }
+}
+
+#[test]
 fn records_are_found_in_any_layout_or_fail_the_file() {
     let fixed = FileFormat::Records { length_bytes: Some(8) };
     let records = ["H-------", "D0000001", "E0000002", "T-------"];
