@@ -112,6 +112,15 @@ impl SamlProvider {
         if let Some(metadata) = usable { Ok(metadata) } else { self.refresh().await }
     }
 
+    /// Fetches the metadata, and returns its login page if logins can succeed.
+    pub(crate) async fn test(&self) -> Result<String, ProviderError> {
+        let mut metadata = self.refresh().await?;
+        if self.requires_dates() {
+            metadata.keep_current_keys(now_ms())?;
+        }
+        Ok(metadata.login_url)
+    }
+
     pub(crate) async fn refresh(&self) -> Result<IdentityProvider, ProviderError> {
         let metadata = match &self.settings.metadata {
             Some(stored) => IdentityProvider::parse(stored)?,

@@ -182,7 +182,7 @@ impl SignOns {
             ProviderClient::OpenId(provider) => {
                 provider.fetch_metadata().await.map(|metadata| metadata.authorization_endpoint)
             }
-            ProviderClient::Saml(provider) => provider.refresh().await.map(|metadata| metadata.login_url),
+            ProviderClient::Saml(provider) => provider.test().await,
         };
         self.health.note(name, &login_url);
         let warning = self.saml_metadata(name).and_then(|metadata| metadata.date_warning(flotilla_clock::now_ms()));

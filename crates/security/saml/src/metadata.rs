@@ -110,10 +110,12 @@ impl IdentityProvider {
     /// Describes the document or the first signing certificate that is outside its dates.
     pub fn date_warning(&self, now_ms: u64) -> Option<String> {
         if let Some(end_ms) = self.valid_until_ms.filter(|end_ms| *end_ms < now_ms) {
-            let time = time_of(end_ms);
-            return Some(format!(
-                "the metadata expired at {time}, so it works only while Access.requireSamlDates is false"
-            ));
+            let fault = if end_ms == 0 {
+                "has an unreadable validUntil".to_owned()
+            } else {
+                format!("expired at {}", time_of(end_ms))
+            };
+            return Some(format!("the metadata {fault}, so it works only while Access.requireSamlDates is false"));
         }
         let valid_ms =
             self.certificates.iter().map(|one| &one.valid_ms).find(|valid_ms| !valid_ms.contains(&now_ms))?;
@@ -184,8 +186,10 @@ impl IdentityProvider {
             .collect::<Result<Vec<_>, _>>()?;
         let keys: Vec<_> = certificates.iter().map(|one| one.key.clone()).collect();
         let ends = role.ancestors().filter_map(|element| element.attribute("validUntil"));
-        // Earlier versions stored documents without reading this attribute.
-        let valid_until_ms = ends.filter_map(|end| in_ms(end).or_else(|_| in_ms(&format!("{end}Z"))).ok()).min();
+        // Earlier versions stored documents without reading this attribute, so a faulty one only counts as expired.
+        let end_ms =
+            |end: &str| ["", "Z", "T00:00:00Z"].iter().find_map(|rest| in_ms(&format!("{}{rest}", end.trim())).ok());
+        let valid_until_ms = ends.map(|end| end_ms(end).unwrap_or(0)).min();
         let last_ms = certificates.iter().map(|one| *one.valid_ms.end()).max().unwrap_or(0);
         let certified_until_ms = last_ms.min(valid_until_ms.unwrap_or(u64::MAX));
         require(
