@@ -3,8 +3,9 @@
 
 use flotilla_model::{AccountName, ActionKind, State, Step, routes};
 
+use crate::hazards::is_paused;
 use crate::sharing::includes;
-use crate::{FetchStep, Marker, StepChange};
+use crate::{FetchStep, Marker, RouteUsers, StepChange};
 
 /// The routes of a site that are compared. An `apply` repeats the search for each schedule.
 const COMPARED_MAX: usize = 1000;
@@ -44,7 +45,13 @@ fn enters_folder_of(outer: &FetchStep, inner: &FetchStep) -> bool {
     let Some(rest) = folder_of(inner).strip_prefix(top) else { return false };
     let is_below = top.is_empty() || rest.starts_with('/');
     let is_excluded = |folder: &str| outer.exclude.iter().any(|pattern| includes(pattern, folder));
-    rest.is_empty() || (outer.recursive && is_below && !rest.split('/').filter(|one| !one.is_empty()).any(is_excluded))
+    let archive = outer.move_to.as_deref().map(|folder| format!("{}/", folder.trim_matches('/')));
+    let is_archive = archive.is_some_and(|archive| format!("{}/", folder_of(inner)).starts_with(&archive));
+    rest.is_empty()
+        || (outer.recursive
+            && is_below
+            && !is_archive
+            && !rest.split('/').filter(|one| !one.is_empty()).any(is_excluded))
 }
 
 fn list_one_folder(one: &FetchStep, other: &FetchStep) -> bool {
@@ -60,29 +67,61 @@ fn meet(one: &FetchStep, other: &FetchStep) -> bool {
     list_one_folder(one, other) && (removes(one) || removes(other))
 }
 
+/// Whether `outer` would store the files of `inner` under the same paths, so that the steps know of each other's files.
+fn stores_like(outer: &FetchStep, inner: &FetchStep) -> bool {
+    let into = |step: &FetchStep| step.into.as_deref().unwrap_or_default().trim_matches('/').to_owned();
+    folder_of(inner)
+        .strip_prefix(folder_of(outer))
+        .is_some_and(|rest| format!("{}/{}", into(outer), rest.trim_matches('/')).trim_matches('/') == into(inner))
+}
+
 /// Steps with equal folders and depths know of each other's files, and a removed file cannot come again.
 fn both_get_copy(one: &FetchStep, other: &FetchStep) -> bool {
     list_one_folder(one, other)
         && (folder_of(one), one.recursive) != (folder_of(other), other.recursive)
         && !(removes(one) && removes(other))
+        && !(stores_like(one, other) || stores_like(other, one))
         && (takes_files_of(one, other) || takes_files_of(other, one) || share_names(one, other))
 }
 
-/// Whether a name can match a pattern of each step, as `pay1.csv` matches `pay*` and `*.csv`. An `exclude` may separate them.
-fn share_names(one: &FetchStep, other: &FetchStep) -> bool {
+/// Whether a name can match both patterns, as `pay1.csv` matches `pay*` and `*.csv`.
+fn can_meet(own: &str, theirs: &str) -> bool {
     let ends = |pattern: &str| {
-        let (start, _) = pattern.split_once('*')?;
+        let (start, _) = pattern.split_once('*').filter(|_| !differs_by_account(pattern))?;
         Some((start.to_lowercase(), pattern.rsplit_once('*')?.1.to_lowercase()))
     };
-    let can_meet = |own: &String, theirs: &String| {
-        ends(own).zip(ends(theirs)).is_some_and(|(own, theirs)| {
-            (own.0.starts_with(&theirs.0) || theirs.0.starts_with(&own.0))
-                && (own.1.ends_with(&theirs.1) || theirs.1.ends_with(&own.1))
-        })
-    };
+    ends(own).zip(ends(theirs)).is_some_and(|(own, theirs)| {
+        (own.0.starts_with(&theirs.0) || theirs.0.starts_with(&own.0))
+            && (own.1.ends_with(&theirs.1) || theirs.1.ends_with(&own.1))
+    })
+}
+
+/// Whether a file can match the names of both steps. An `exclude` may separate them.
+fn share_names(one: &FetchStep, other: &FetchStep) -> bool {
     one.exclude.is_empty()
         && other.exclude.is_empty()
         && one.names.iter().any(|own| other.names.iter().any(|theirs| can_meet(own, theirs)))
+}
+
+/// Whether files of both steps can have the same name before their extensions.
+fn share_stems(one: &FetchStep, other: &FetchStep) -> bool {
+    let stem = |pattern: &str| pattern.rsplit_once('.').map_or(pattern, |(stem, _)| stem).to_owned();
+    let overlap = |own: &str, theirs: &str| includes(own, theirs) || includes(theirs, own) || can_meet(own, theirs);
+    one.names.is_empty()
+        || other.names.is_empty()
+        || one.names.iter().any(|own| other.names.iter().any(|theirs| overlap(&stem(own), &stem(theirs))))
+}
+
+/// Whether `remover` takes a marker of `waiting` for one of its own files.
+fn takes_marker_of(remover: &FetchStep, waiting: &FetchStep) -> bool {
+    let Some(pattern) = waiting.marker.as_deref().filter(|_| removes(remover) && remover.marker.is_none()) else {
+        return false;
+    };
+    let names: Vec<_> =
+        waiting.names.iter().map(String::as_str).chain(waiting.names.is_empty().then_some("*")).collect();
+    let markers =
+        FetchStep { names: names.iter().map(|name| Marker(pattern).of(name)).collect(), ..FetchStep::default() };
+    takes_files_of(remover, &markers)
 }
 
 /// Whether another step of these accounts fetches files of `own`, which is one of `steps`.
@@ -90,11 +129,14 @@ fn has_second_copy(state: &State, own: &FetchStep, steps: &[Step], accounts: &[A
     let copies = |steps: &[Step]| fetches(steps, &[""]).iter().any(|other| both_get_copy(own, other));
     let stored = || accounts.iter().take(COMPARED_MAX).flat_map(|account| routes::all_routes_of(state, account));
     // A draft would otherwise be compared with the version that it replaces.
-    copies(steps) || (stored().any(|route| route.steps == steps) && stored().any(|route| copies(&route.steps)))
+    copies(steps)
+        || (stored().any(|route| route.steps == steps)
+            && stored().any(|route| !is_paused(&route.steps) && copies(&route.steps)))
 }
 
 fn compete(one: &FetchStep, other: &FetchStep) -> bool {
-    meet(one, other) && (takes_files_of(one, other) || takes_files_of(other, one))
+    let takes_from = |one, other| takes_files_of(one, other) || takes_marker_of(one, other);
+    meet(one, other) && (takes_from(one, other) || takes_from(other, one) || share_names(one, other))
 }
 
 /// Whether the steps wait for the same marker, but for different files.
@@ -104,6 +146,8 @@ fn share_marker(one: &FetchStep, other: &FetchStep) -> bool {
         && one.marker == other.marker
         && (one.names != other.names || one.exclude != other.exclude)
         && meet(one, other)
+        && (one.marker.as_deref().is_some_and(|pattern| Marker(pattern).of("a.xml") == Marker(pattern).of("b.xml"))
+            || share_stems(one, other))
 }
 
 /// The texts of which a step's settings contain at least one if the step can meet `own`.
@@ -111,25 +155,30 @@ fn hints(own: &FetchStep) -> [&str; 2] {
     [folder_of(own), r#""recursive":true"#]
 }
 
-fn has_rival(state: &State, own: &FetchStep, accounts: &[AccountName]) -> bool {
+fn has_rival(state: &State, own: &FetchStep, users: RouteUsers<'_>) -> bool {
+    let accounts = users.accounts;
     if accounts.is_empty() || differs_by_account(&own.site) || differs_by_account(folder_of(own)) {
         return false;
     }
-    if accounts.len() > 1 && compete(own, own) {
+    if users.is_shared && compete(own, own) {
         return true;
     }
     state.routes.with_integration(&own.site).take(COMPARED_MAX).any(|(owner, kind, route)| {
         let shared = kind.filter(|_| owner.is_none()).and_then(|kind| state.routes.shared_routes().get(kind));
-        let mut users = shared.into_iter().flat_map(|row| routes::accounts_of_route(state, row)).chain(owner);
+        let mut others = shared.into_iter().flat_map(|row| routes::accounts_of_route(state, row)).chain(owner);
         fetches(&route.steps, &hints(own)).iter().any(|other| compete(own, other))
-            && users.any(|user| !accounts.contains(user))
+            && !is_paused(&route.steps)
+            && others.any(|user| !accounts.contains(user))
     })
 }
 
 /// Whether another step needs the marker of `own`, which is one of `steps`, for other files.
 fn has_shared_marker(state: &State, own: &FetchStep, steps: &[Step]) -> bool {
-    let Some(marker) = own.marker.as_deref() else { return false };
-    let has_marker = |steps: &[Step]| fetches(steps, &[marker]).iter().any(|other| share_marker(own, other));
+    let marker = own.marker.as_deref().unwrap_or_default();
+    let contest_marker = |one, other: &FetchStep| {
+        share_marker(one, other) || (meet(one, other) && (takes_marker_of(one, other) || takes_marker_of(other, one)))
+    };
+    let has_marker = |steps: &[Step]| fetches(steps, &hints(own)).iter().any(|other| contest_marker(own, other));
     if has_marker(steps) {
         return true;
     }
@@ -138,13 +187,19 @@ fn has_shared_marker(state: &State, own: &FetchStep, steps: &[Step]) -> bool {
     }
     let stored = || state.routes.with_integration(&own.site).take(COMPARED_MAX).map(|(.., route)| route);
     // A draft would otherwise be compared with the version that it replaces.
-    stored().any(|route| route.steps == steps) && stored().any(|route| has_marker(&route.steps))
+    stored().any(|route| route.steps == steps)
+        && stored().any(|route| has_marker(&route.steps) && !is_paused(&route.steps))
 }
 
 /// A warning about the first such step. It does not name the other account, which may belong to another unit.
 pub fn rival_fetch_warning(state: &State, steps: &[Step], accounts: &[AccountName]) -> Option<String> {
+    rivalry(state, steps, RouteUsers { accounts, is_shared: accounts.len() > 1 })
+}
+
+pub(crate) fn rivalry(state: &State, steps: &[Step], users: RouteUsers<'_>) -> Option<String> {
+    let accounts = users.accounts;
     let own = fetches(steps, &[""]);
-    if let Some(step) = own.iter().find(|step| has_rival(state, step, accounts)) {
+    if let Some(step) = own.iter().find(|step| has_rival(state, step, users)) {
         return Some(format!(
             "several accounts fetch the same files from {}, and the first to remove a file takes it from the others: \
              separate them with folder, names or exclude",
@@ -158,11 +213,14 @@ pub fn rival_fetch_warning(state: &State, steps: &[Step], accounts: &[AccountNam
             step.site
         ));
     }
-    let step = own.iter().find(|step| has_shared_marker(state, step, steps))?;
+    let step = own
+        .iter()
+        .filter(|step| step.marker.is_some() || removes(step))
+        .find(|step| has_shared_marker(state, step, steps))?;
     Some(format!(
-        "several steps wait for the marker {} at {}, and the first to remove it leaves the files of the others behind: \
-         fetch all files of a marker in one step",
-        step.marker.as_deref()?,
+        "several steps use {} at {}, and the first to remove it leaves the files of the others behind: \
+         fetch all files of a marker in one step, and exclude it from the others",
+        step.marker.as_deref().map_or_else(|| "a marker".to_owned(), |marker| format!("the marker {marker}")),
         step.site
     ))
 }
@@ -210,6 +268,8 @@ mod tests {
             ("folder=out", 1..2, true),
             ("folder=out", 0..1, false),
             ("folder=out names=*.csv", 1..2, false),
+            ("folder=out names=pay*", 1..2, true),
+            ("folder=out names=*.csv marker={stem}.xml", 1..2, true),
             ("folder=out exclude=*.xml", 1..2, false),
             ("folder=other deletes", 1..2, false),
             ("recursive", 1..2, true),
@@ -229,6 +289,20 @@ mod tests {
     fn a_recursive_step_is_a_rival_in_its_subfolders() {
         let state = fetching(&["folder=out recursive deletes"]);
         assert!(rival_fetch_warning(&state, &scheduled("folder=out/reports"), &[account(1)]).is_some());
+    }
+
+    #[test]
+    fn neighbours_that_cannot_meet_get_no_warning() {
+        for (first, second) in [
+            ("folder=d recursive move_to=d/done", "folder=d/done"),
+            ("names=a_*.csv marker={stem}.ok deletes", "names=b_*.csv marker={stem}.ok deletes"),
+        ] {
+            let state = fetching(&[first]);
+            assert_eq!(rival_fetch_warning(&state, &scheduled(second), &[account(1)]), None, "{second}");
+        }
+        let state = fetching(&["names=a_*.csv marker={stem}.ok deletes", "names=b_*.csv marker={stem}.ok deletes"]);
+        let own = scheduled("names=b_*.csv marker={stem}.ok deletes");
+        assert_eq!(rival_fetch_warning(&state, &own, &[account(0)]), None);
     }
 
     #[test]

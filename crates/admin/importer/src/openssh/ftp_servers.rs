@@ -151,7 +151,10 @@ pub(super) fn reports_local_times(files: &dyn HostFiles) -> bool {
     let is_on = |line: &str| {
         line.trim().strip_prefix("use_localtime=").is_some_and(|value| value.starts_with(['Y', 'y', 'T', 't', '1']))
     };
-    let mut texts =
-        ["/etc/vsftpd.conf", "/etc/vsftpd/vsftpd.conf"].into_iter().filter_map(|path| host::read(files, path).ok()?);
+    // Each further instance has a file of its own.
+    let further =
+        host::list(files, "/etc/vsftpd").unwrap_or_default().into_iter().filter(|name| name.ends_with(".conf"));
+    let paths = further.map(|name| format!("/etc/vsftpd/{name}")).chain(["/etc/vsftpd.conf".to_owned()]);
+    let mut texts = paths.filter_map(|path| host::read(files, &path).ok()?);
     texts.any(|text| text.lines().any(is_on))
 }

@@ -223,8 +223,8 @@ impl Fetching<'_> {
         let former = self.former_addresses.get().filter(|_| download.stored.length > 0);
         let rows = former.and_then(|former| former.by_checksum.get(&download.stored.sha256));
         rows.into_iter().flatten().filter(|(source, _)| *source != self.known.sources.own).any(|(source, (name, _))| {
-            tails_of(path).any(|tail| hash(tail) == *name)
-                || self.former_path(*source, path).is_some_and(|path| hash(&path) == *name)
+            let former_path = format!("{}/{}", folder_of(&self.run.state(), *source), self.below(path));
+            tails_of(path).chain([former_path.trim_start_matches('/')]).any(|one| hash(one) == *name)
         })
     }
 

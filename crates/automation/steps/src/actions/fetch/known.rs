@@ -187,7 +187,7 @@ impl FetchedFiles {
             has_long_memory && row.checksum != Some(row.version) && now_ms < row.since_ms + MISSING_ROW_AGE_MS
         };
         let new_fate = |name: &Sha256, row: &FetchedFile| match (there.contains_key(name), row.fate) {
-            (true, RemoteFate::Missing) => Some(RemoteFate::Present),
+            (true, RemoteFate::Missing) => (!row.is_long_gone(now_ms)).then_some(RemoteFate::Present),
             (false, RemoteFate::Present | RemoteFate::Missing) if !is_complete => None,
             (false, RemoteFate::Missing) if may_return(row) => None,
             (false, fate) if fate == RemoteFate::Present || row.is_long_gone(now_ms) => Some(RemoteFate::Missing),

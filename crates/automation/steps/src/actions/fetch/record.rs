@@ -27,8 +27,7 @@ const MOVED: &str = "the same file was fetched from another folder: if this fold
 const TOUCHED: &str = "an equal file was fetched from another folder: add this folder to `exclude`; \
                        unless it is a recycle bin or an archive, fetch it in a step without `recursive`";
 const POSSIBLY_MOVED: &str = "may be a duplicate: an equal file has left another path. Add recycle bins to `exclude`";
-const LIKELY_MOVED: &str =
-    "an equal file has left another path, so the delivery of this one is held. Add archives to `exclude`";
+const LIKELY_MOVED: &str = "an equal file came from another path or address, so the delivery of this one is held. Add any archives to `exclude`";
 const FORMER: &str = "the account has fetched the same file from a former site or address, a former folder or a paused schedule, \
                       so it stays at the site; if you need it again, upload it to the account";
 const LINKED: &str = "the same file was fetched under another path: add the link's name to `exclude`; \
@@ -144,6 +143,13 @@ impl Fetching<'_> {
                 outcomes.push(Err(refusal(rejection)));
                 continue;
             }
+            if let Novelty::Stored { row, .. } = &novelty
+                && row.fate == RemoteFate::Missing
+            {
+                let source = self.source_of(download.file);
+                let files = vec![(hash(&download.file.path), row.blob)];
+                self.run.change(RunChange::SeenAtSite { source, files, fate: RemoteFate::Present }).await?;
+            }
             let taken = self.report(download, &novelty, tally);
             if taken.as_ref().is_some_and(|taken| taken.blob == download.blob)
                 && self.step.marker.is_none()
@@ -194,7 +200,7 @@ impl Fetching<'_> {
             let sign_of_copy = match self.sign_of_copy(download).await? {
                 Some(CopySign::SameVersion) => return Ok(Novelty::Undecided(MOVED)),
                 Some(CopySign::TimeOfMove) => return Ok(Novelty::Undecided(TOUCHED)),
-                _ if self.has_former_namesake(download) => Some(CopySign::Likely),
+                _ if self.row(file).is_none() && self.has_former_namesake(download) => Some(CopySign::Likely),
                 sign => sign,
             };
             let has_same_contents =
