@@ -311,7 +311,7 @@ pub const CATALOGUE: &[Parameter] = &[
         "With ask, a person decides about a file without a guard that may be incomplete or delivered twice. \
          This covers appends, unfinished uploads in blocks, and AS2 messages that may have arrived. \
          It also covers unclear rows of a sum, mailboxes that fetch reads, and counters after a recovery. New clusters have ask. \
-         With ask, routes that can double, lose or misdeliver a file are refused, and answers wait for all later deliveries. \
+         With ask, routes that can double, lose or misdeliver a file are refused. Answers wait for later deliveries. \
          With ask, uploads to sites are logged, so that a retry notices a collected temporary file. \
          With strict, in addition, no send uses a date while the time is uncertain.",
     ),

@@ -76,7 +76,7 @@ fn with_report(restored: &RestoredLateFiles) -> String {
     }
     if restored.can_trust_guards {
         let advice = "The guards have the old cluster's whole memory again. Run 'flotilla guard trust'. \
-                      If you have imported encrypted files, that also ends the holds for those.";
+                      If you have imported encrypted or packed files, that also ends the holds for those.";
         parts.push(advice.to_owned());
     }
     parts.join("\n\n")

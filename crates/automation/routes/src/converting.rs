@@ -59,14 +59,14 @@ fn check_with_example(steps: &[Step], account: &str, filler: &str) -> Result<(),
 fn selects_results(select: &SelectStep, step: &ConvertStep, account: &str, filler: &str) -> bool {
     let folder = step.folder.as_deref().filter(|folder| !folder.is_empty());
     folder.is_none_or(|folder| crate::afterwards::searches(select, folder, account))
-        && (select.names.is_empty() || matches_a_result(&select.names, step, account, filler))
+        && (select.names.is_empty() || matches_a_result(&select.names, step.name.as_deref(), account, filler))
 }
 
 /// Tries one name for each pattern, so `false` does not prove that the patterns tell all originals from their results.
-fn matches_a_result(names: &[String], step: &ConvertStep, account: &str, filler: &str) -> bool {
+pub(crate) fn matches_a_result(names: &[String], name: Option<&str>, account: &str, filler: &str) -> bool {
     let values = Placeholders { account, ..Placeholders::default() };
     let patterns = values.patterns(names).unwrap_or_else(|_| names.to_vec());
-    let name = step.name.as_deref().filter(|name| !name.is_empty()).unwrap_or("{name}");
+    let name = name.filter(|name| !name.is_empty()).unwrap_or("{name}");
     patterns.iter().any(|pattern| {
         let original = example(&pattern.replace('?', "x").replace('*', filler));
         let result = Placeholders { files: original.as_slice(), ..values }.fill(name, 0);
@@ -74,7 +74,7 @@ fn matches_a_result(names: &[String], step: &ConvertStep, account: &str, filler:
     })
 }
 
-fn takes_away(step: &Step) -> bool {
+pub(crate) fn takes_away(step: &Step) -> bool {
     let effects = StepEffects::of(step);
     effects.next == NextFiles::Moved || effects.deletes == Deletes::Files
 }

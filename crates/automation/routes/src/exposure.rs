@@ -1,10 +1,10 @@
 //! Finds routes that leave a file where a login could download it by mistake.
 
 use flotilla_model::routes::with_wildcards;
-use flotilla_model::{AccountName, FilePath, FolderDirection, Login, State, Step};
+use flotilla_model::{AccountName, EventRecord, FilePath, FolderDirection, Login, State, Step, WorkFile};
 
 use crate::afterwards::afterwards_of;
-use crate::{ReconcileStep, StepChange};
+use crate::{NextFiles, ReconcileStep, StepChange, StepEffects};
 
 /// A warning about the first such account.
 pub fn exposure_warning(state: &State, steps: &[Step], accounts: &[AccountName]) -> Option<String> {
@@ -32,13 +32,38 @@ fn two_forms_in_share(state: &State, steps: &[Step], accounts: &[AccountName]) -
     ))
 }
 
+/// The name of a guarded run's upload in a shared folder, if the step at `index` would leave another form of it wherever it puts files.
+pub fn shared_upload<'a>(
+    state: &'a State,
+    run: &'a EventRecord,
+    index: usize,
+    files: &[WorkFile],
+) -> Option<&'a FilePath> {
+    let route = &run.route;
+    let has_guard = route.steps.iter().any(|step| step.kind() == "guard");
+    let upload = run.file().filter(|_| has_guard && !route.has_work_area())?;
+    let name = state.shared_name_of(&run.account, upload).filter(|_| state.parameters.asks_when_in_doubt())?;
+    let mut steps = route.steps.get(index..)?.iter().take_while(|step| **step != Step::OnFailure);
+    let step = steps.next().filter(|step| !step.passes_file_on())?;
+    let effects = StepEffects::of(step);
+    let has_upload = files.iter().any(|one| one.file.blob == upload.blob);
+    let leaves_form = match effects.next {
+        NextFiles::Results => !(has_upload && effects.deletes_immediately()),
+        NextFiles::Moved | NextFiles::Renamed => !has_upload,
+        _ => step.kind() == "copy" && !has_upload,
+    };
+    let is_transient = step.kind() != "copy"
+        && steps.map(StepEffects::of).any(|later| later.next == NextFiles::Moved || later.deletes_immediately());
+    (leaves_form && !is_transient).then_some(name)
+}
+
 pub(crate) fn readable_report(state: &State, steps: &[Step], accounts: &[AccountName]) -> Option<String> {
     ReconcileStep::position_for_operators(steps)?;
     afterwards_of(steps).filter(|(_, afterwards)| afterwards.keeps_results())?;
     let account = accounts.iter().find(|account| state.logins_of(account).any(Login::is_enabled))?;
     Some(format!(
         "the report names other partners' files, and stays where the logins of {account} can read it: \
-         keep it in an account without enabled logins, and send or publish it from there"
+         keep it only in an internal account, which you add with --logins-only"
     ))
 }
 

@@ -2,7 +2,9 @@
 
 use flotilla_model::{AccountName, Route, State, Step};
 
-use crate::{OrderError, StepChange, colliding_partners, replaces_across_partners};
+use crate::{
+    MoveStep, OrderError, RenameStep, SelectStep, StepChange, StepEffects, colliding_partners, replaces_across_partners,
+};
 
 /// The accounts that use a route.
 #[derive(Clone, Copy)]
@@ -16,28 +18,27 @@ pub struct RouteUsers<'a> {
 pub fn route_hazards(state: &State, steps: &[Step], users: RouteUsers<'_>) -> Vec<OrderError> {
     let first_of = |kind: &str| steps.iter().position(|step| step.kind() == kind).unwrap_or_default();
     let of_kind = |kind: &str, message: Option<String>| message.map(|message| OrderError::at(first_of(kind), message));
+    // An account with only further logins is how staff read reports.
+    let keeps_report = steps.iter().any(|step| step.kind() == "reconcile");
+    let partners = users.accounts.iter().filter(|name| keeps_report && !state.settings_of(name).is_logins_only());
+    let partners: Vec<_> = partners.cloned().collect();
     let found = [
         crate::check_guard_protection(steps).err(),
         repeated_delivery(steps),
         undeclared_clean_up(steps),
         crate::setting_warnings::lasting_trigger(steps).filter(|_| delivers(steps)),
-        crate::receivers::unlimited_receivers(steps).next(),
         overwriting_partners(state, steps, users),
-        of_kind("reconcile", crate::exposure::readable_report(state, steps, users.accounts)),
-        of_kind("fetch", crate::rival_fetch_warning(state, steps, users.accounts)),
+        of_kind("reconcile", crate::exposure::readable_report(state, steps, &partners)),
+        of_kind("fetch", crate::rival_fetches::rivalry(state, steps, users).filter(|_| !is_paused(steps))),
     ];
-    found.into_iter().flatten().collect()
+    found.into_iter().flatten().chain(crate::receivers::unlimited_receivers(steps)).collect()
 }
 
 fn delivers(steps: &[Step]) -> bool {
     steps.iter().take_while(|step| **step != Step::OnFailure).any(Step::passes_file_on)
 }
 
-fn has_guard(steps: &[Step]) -> bool {
-    steps.iter().any(|step| step.kind() == "guard")
-}
-
-fn selections(steps: &[Step]) -> impl Iterator<Item = (usize, crate::SelectStep)> {
+fn selections(steps: &[Step]) -> impl Iterator<Item = (usize, SelectStep)> {
     let selecting = steps.iter().enumerate().filter(|(_, step)| step.kind() == "select");
     selecting.filter_map(|(position, step)| match StepChange::of(step)? {
         StepChange::Select(select) => Some((position, select)),
@@ -45,18 +46,55 @@ fn selections(steps: &[Step]) -> impl Iterator<Item = (usize, crate::SelectStep)
     })
 }
 
-/// The gate holds the repetitions of a guarded file, and each run of a paused schedule is a person's command.
+/// Each run of a paused schedule is a person's command.
+pub(crate) fn is_paused(steps: &[Step]) -> bool {
+    let schedule = steps.first().filter(|step| step.kind() == "schedule").and_then(StepChange::of);
+    matches!(schedule, Some(StepChange::Schedule(schedule)) if schedule.paused)
+}
+
+/// The gate holds the repetitions of a file that a guard remembers.
 fn repeated_delivery(steps: &[Step]) -> Option<OrderError> {
     let (position, _) = selections(steps).find(|(_, select)| !select.repeats)?;
-    let is_paused = matches!(StepChange::of(&steps[0]), Some(StepChange::Schedule(schedule)) if schedule.paused);
+    let mut unconfirmed = steps.to_vec();
+    selections(steps).filter(|(_, select)| select.repeats).for_each(|(at, _)| unconfirmed[at] = Step::CHECKSUM);
     let repeats = |steps: Vec<Step>| {
         delivers(steps.get(position..).unwrap_or_default())
             && crate::schedule::leaves_selection(&Route { steps, ..Route::default() })
     };
-    let mut courses = crate::reading::with_unmet_conditions(steps).into_iter().chain([steps.to_vec()]);
-    let message = "no step takes the selected files away, so each run would deliver them again: \
+    let stays_in_reach =
+        selections(steps).any(|(at, select)| !select.repeats && moves_within_reach(&select, &steps[at + 1..]));
+    let mut courses = crate::reading::with_unmet_conditions(&unconfirmed).into_iter().chain([unconfirmed]);
+    let message = "no step takes the selected files out of the reach of select, so each run would deliver them again: \
                    move or delete the originals, or set repeats on select";
-    (!is_paused && !has_guard(steps) && courses.any(repeats)).then(|| OrderError::at(position, message))
+    (!is_paused(steps)
+        && !steps.iter().any(crate::guarding::is_duplicate_guard)
+        && (courses.any(repeats) || stays_in_reach))
+        .then(|| OrderError::at(position, message))
+}
+
+/// Whether the steps after a `select` deliver its files, and only move them to where it finds them again.
+fn moves_within_reach(select: &SelectStep, later: &[Step]) -> bool {
+    let end = later.iter().position(|step| step.kind() == "select" || *step == Step::OnFailure).unwrap_or(later.len());
+    let mut is_in_folder = true;
+    let mut has_name = true;
+    for step in &later[..end] {
+        match StepChange::of(step) {
+            Some(StepChange::Move(MoveStep(place)) | StepChange::Rename(RenameStep(place)))
+                if place.account.is_none() =>
+            {
+                let is_searched = |folder: &String| crate::afterwards::searches(select, folder, "account");
+                is_in_folder = place.folder.as_ref().map_or(is_in_folder, is_searched);
+                has_name &= select.names.is_empty()
+                    || crate::converting::matches_a_result(&select.names, place.name.as_deref(), "account", "x");
+            }
+            _ if step.is_afterwards() || crate::converting::takes_away(step) => return false,
+            _ if StepEffects::of(step).deletes_immediately() || StepEffects::of(step).next.are_new() => break,
+            _ => {}
+        }
+    }
+    let is_removed =
+        later[..end].iter().any(|step| step.is_afterwards() || StepEffects::of(step).deletes_immediately());
+    is_in_folder && has_name && !is_removed && delivers(&later[..end])
 }
 
 /// Answers do not wait for a clean-up, so a schedule that pays must not look like one.
@@ -100,9 +138,18 @@ mod tests {
         let users = RouteUsers { accounts: &[account(0)], is_shared: true };
         for (lines, expected) in [
             ("schedule every=1h; select; send site=a", Some("deliver them again")),
-            ("schedule every=1h; select; encrypt keys=k; send site=a; move folder=sent", Some("deliver them again")),
+            ("schedule every=1h; select; encrypt to=k; send site=a; move folder=sent", Some("deliver them again")),
             ("schedule every=1h; select; send site=a; move folder=sent", None),
             ("schedule every=1h; select repeats; send site=a", None),
+            ("schedule every=1h; select; guard holds_empty; send site=a", Some("deliver them again")),
+            ("schedule every=1h; select; guard same=contents; send site=a", None),
+            ("schedule every=1h; select recursive; send site=a; move folder=sent", Some("deliver them again")),
+            ("schedule every=1h; select folder=o recursive; send site=a; move folder=sent", None),
+            ("schedule every=1h; select; send site=a; rename name={name}.done", Some("deliver them again")),
+            ("schedule every=1h; select names=*.xml; send site=a; rename name={name}.done", None),
+            ("schedule every=1h; select; rename name={name}.out; send site=a; delete", None),
+            ("schedule every=1h; select; move account=bank", None),
+            ("schedule every=1h; select repeats; send site=a; select folder=b; send site=a; delete", None),
             ("schedule every=1h paused; select; send site=a", None),
             ("schedule every=1h; select; checksum", None),
             ("schedule every=1h; select older_than=2d; send site=a; delete", Some("clean-up")),

@@ -96,7 +96,7 @@ pub use deadlines::{DeadlinePlanner, listed_weekdays, next_deadlines};
 pub use expectations::{
     expectation_errors, expectation_of, expectation_problem, expectation_settings, expectation_summary,
 };
-pub use exposure::exposure_warning;
+pub use exposure::{exposure_warning, shared_upload};
 pub use fetching::{Marker, archive_of};
 pub use firings::{ScheduleCommand, SchedulePlanner};
 pub use flotilla_model::Reference;

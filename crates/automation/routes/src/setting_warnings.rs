@@ -134,7 +134,7 @@ mod tests {
         for (lines, expected) in [
             ("schedule cron=@monthly calendar=bank paused", Some("a holiday of bank")),
             ("schedule cron=@monthly", None),
-            ("guard same=contents; decompress; send site=bank", Some("add a guard after decompress")),
+            ("guard same=contents; decompress; send site=bank", Some("add a guard directly after decompress")),
             ("decompress; guard same=contents; send site=bank", None),
             ("copy account=bank; guard same=contents", Some("put the guard before step 1")),
             ("copy account=backup; guard same=contents; send site=bank", None),

@@ -113,7 +113,7 @@ pub(super) async fn run(command: GuardCommand, format: Format) -> Result<()> {
             let client = connect(&connection)?;
             if !yes {
                 confirm(
-                    "If a partner repeats a file from a lost period, or encrypts an imported one again, it will be delivered again. Trust the guards?",
+                    "If a partner repeats a file from a lost period, or encrypts or packs an imported one again, it will be delivered again. Trust the guards?",
                 )?;
             }
             let done = call(client.trust_guards().await)?;

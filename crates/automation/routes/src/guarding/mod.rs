@@ -14,6 +14,7 @@ use crate::{Decimal, GuardStep, Placeholders};
 pub(crate) use cut_off::CutOff;
 pub(crate) use members::check_members;
 pub use order::wait_before_guard;
+pub(crate) use position::is_duplicate_guard;
 pub use position::{check_guard_positions, check_guard_protection, check_guarded_input};
 
 /// Further objections are only counted, so that a run with many files fits into one command.

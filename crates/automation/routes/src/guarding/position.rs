@@ -27,8 +27,8 @@ pub fn check_guard_positions(steps: &[Step]) -> Result<(), OrderError> {
 /// Finds a guard that protects only some deliveries. A cluster that asks when in doubt refuses such a route, and the others warn of it.
 pub fn check_guard_protection(steps: &[Step]) -> Result<(), OrderError> {
     let steps = normal_steps(steps);
-    let first_guard = (steps.iter().position(|step| guard_of(step).is_some_and(|guard| finds_duplicates(&guard))))
-        .or_else(|| steps.iter().position(|step| step.kind() == "guard"));
+    let first_guard =
+        steps.iter().position(is_duplicate_guard).or_else(|| steps.iter().position(|step| step.kind() == "guard"));
     // A copy or a program before the guard may be a backup or a validation, if a delivery follows.
     let is_delivery = |earlier: &usize| !matches!(steps[*earlier].kind(), "copy" | "command");
     if let Some(guard) = first_guard
@@ -82,9 +82,12 @@ pub fn check_guarded_input(
             route.steps.iter().position(finds).is_some_and(|at| compares_files(normal_steps(&route.steps[at..])))
         })
     };
+    // The gate has no records of a file that only its publisher has guarded.
+    let is_published = |file| state.transfer(file).is_some_and(|row| row.published_from().is_some());
+    let is_unsent = |file| state.is_unsent(file) || (is_published(file) && !steps.iter().any(Step::passes_file_on));
     let is_delivered_here = later.iter().any(Step::passes_file_on);
-    let unprotected = compared
-        .find(|file| is_delivered_here || (state.is_unsent(file.transfer) && !has_guarding_schedule(&file.path)));
+    let unprotected =
+        compared.find(|file| is_delivered_here || (is_unsent(file.transfer) && !has_guarding_schedule(&file.path)));
     let Some(file) = unprotected else { return Ok(()) };
     let kind = later[0].kind();
     let message = format!(
@@ -99,8 +102,8 @@ fn normal_steps(steps: &[Step]) -> &[Step] {
     steps.split(|step| *step == Step::OnFailure).next().unwrap_or_default()
 }
 
-fn finds_duplicates(guard: &GuardStep) -> bool {
-    guard.compares("contents") || guard.compares("name") || guard.id.is_some()
+pub(crate) fn is_duplicate_guard(step: &Step) -> bool {
+    guard_of(step).is_some_and(|guard| guard.compares("contents") || guard.compares("name") || guard.id.is_some())
 }
 
 /// Whether a guard compares contents or ids before the last delivery among the steps. Members meet the guard of their own route.
@@ -197,7 +200,10 @@ mod tests {
             ("guard same=contents; verify signed_by=k; send site=bank", Some(0)),
             ("guard same=contents; verify signed_by=k signature={name}.sig; send site=bank", None),
             ("guard holds_empty; copy account=bank; guard same=contents", Some(2)),
-            ("when names=*.pdf; send site=post; when names=*.xml; guard same=contents", None),
+            (
+                "read regex=(?<kind>[a-z]+).*; when values=kind=letter; send site=post; when values=kind=payment; guard same=contents",
+                None,
+            ),
             ("guard same=contents; decompress; copy account=bank; guard same=contents", Some(0)),
             ("guard same=contents; decrypt keys=k; copy account=bank; guard same=contents", Some(0)),
             ("guard same=contents; decompress; send site=bank", Some(0)),

@@ -34,7 +34,7 @@ pub struct SelectStep {
     /// Allow the route to deliver the same files at each run, because no step takes them away.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub repeats: bool,
-    /// Confirm that the schedule only archives old files, so that no answer to a sender waits for it.
+    /// The schedule only archives files. No answer to a sender waits for it, or counts its deliveries.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub archives: bool,
 }

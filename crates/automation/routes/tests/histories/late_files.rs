@@ -67,6 +67,10 @@ impl World {
                 }
                 (LateKey::Transfer(id), LateVerdict::Omitted(_) | LateVerdict::Pending(_)) => omitted.push(id),
                 (LateKey::Start(run), LateVerdict::Omitted(_)) => self.past.stalled_runs.extend([run]),
+                // A run that is in progress here refuses its change, and the report names it.
+                (LateKey::Run(_), LateVerdict::Pending(_)) => {
+                    self.past.stalled_runs.extend(old.state.queue.events().values().map(|event| event.id))
+                }
                 // The report names a file without a row by its contents.
                 (LateKey::Contents(blob), LateVerdict::Omitted(_)) => {
                     let file = blob.0.try_into().ok().and_then(|number| last.ledger.find(number));

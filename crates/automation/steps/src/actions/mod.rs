@@ -195,6 +195,23 @@ impl<'a> StepRun<'a> {
         self.computed(move |_, values| Naming::of(&change, values.files.len()).paths(values)).await
     }
 
+    /// The readers of a shared folder would take a payment twice if it had both the upload and a result of it.
+    async fn refuse_second_form_in_share(&self, change: &StepChange) -> Result<(), StepFailure> {
+        let state = self.state();
+        let run = &self.work.event;
+        let Some(upload) = flotilla_routes::shared_upload(&state, run, self.index as usize, &self.files) else {
+            return Ok(());
+        };
+        // The step itself reports a name that cannot be made.
+        if self.paths(change).await.unwrap_or_default().iter().any(|path| state.is_shared_path(&run.account, path)) {
+            return Err(StepFailure::permanent(format!(
+                "a shared folder would have both {upload} and a result of it, so its readers could take a payment twice: \
+                 set deletes_original, or another folder, and retry with the current route"
+            )));
+        }
+        Ok(())
+    }
+
     /// `change` holds the settings of `stored`, with the partner's values.
     async fn act(&self, stored: &Step, change: &StepChange, seen: &StepWatch<'_>) -> Report {
         // Before the numbers are taken, so that `{counter}` follows the order of the deliveries.
@@ -211,6 +228,7 @@ impl<'a> StepRun<'a> {
         }
         let naming = Naming::of(change, self.files.len());
         self.take_numbers(naming).await?;
+        self.refuse_second_form_in_share(change).await?;
         let paths = || self.paths(change);
         match change {
             StepChange::Read(step) => self.read_values(step).await,

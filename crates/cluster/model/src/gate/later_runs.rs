@@ -117,6 +117,13 @@ pub(super) fn present_names<'a>(state: &'a State, account: &AccountName, file: &
     later.chain([&file.path]).filter(|path| runs::is_in_folder(state, account, path, file.blob)).collect()
 }
 
+impl State {
+    /// One of the names under which the account has these contents in a shared folder.
+    pub fn shared_name_of<'a>(&'a self, account: &AccountName, file: &'a FileSubject) -> Option<&'a FilePath> {
+        present_names(self, account, file).into_iter().find(|path| self.is_shared_path(account, path))
+    }
+}
+
 /// Marks the upload of a completed run if its sender has taken it, or a result of it, from the schedule that would have delivered or
 /// shared it.
 pub(crate) fn note_stranded_upload(state: &mut State, event: &EventRecord) {

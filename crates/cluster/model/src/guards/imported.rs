@@ -146,7 +146,7 @@ fn has_imports(state: &State, event: &EventRecord, since_ms: u64) -> bool {
 }
 
 impl State {
-    /// Makes the guards of routes that decrypt hold their files, until a person accepts that imports cannot be compared.
+    /// Makes the guards of accounts that decrypt or unpack hold their files, until a person accepts that imports cannot be compared.
     /// The doubt is recorded with `Delivery.whenInDoubt=deliver` too, because that may change while the imports count.
     pub(crate) fn doubt_unread_imports(&mut self, since_ms: u64) {
         if self.parameters.effective(GUARDS_UNREAD_IMPORTS, None).is_none_or(|row| row.changed_ms > since_ms) {
@@ -173,6 +173,12 @@ fn uploaded_contents(event: &EventRecord) -> Option<Sha256> {
     event.file().filter(|file| file.length > 0).map(|file| file.sha256)
 }
 
+/// Whether the run's route or another one of its account has a step of these kinds.
+fn has_step(state: &State, event: &EventRecord, kinds: &[&str]) -> bool {
+    let others = all_routes_of(state, &event.account).flat_map(|route| &route.steps);
+    event.route.steps.iter().chain(others).any(|step| kinds.contains(&step.kind()))
+}
+
 impl Judgement<'_> {
     pub(super) fn find_import(&mut self, index: usize) {
         let file = &self.files[index].file;
@@ -181,7 +187,11 @@ impl Judgement<'_> {
             return;
         }
         let own = (file.length > 0).then_some(file.sha256);
-        let mut digests = own.into_iter().chain(uploaded_contents(self.event).filter(|_| index == 0));
+        // An earlier run may have decrypted the upload, or made members of it.
+        let row = self.state.transfer(file.transfer);
+        let archive = row.and_then(|row| self.state.transfer(row.source()?));
+        let earlier = row.into_iter().chain(archive).filter(|row| row.length > 0).map(|row| row.sha256);
+        let mut digests = own.into_iter().chain(uploaded_contents(self.event).filter(|_| index == 0)).chain(earlier);
         let Some(row) = digests.find_map(|sha256| self.import_with(index, sha256)) else { return };
         let owner = if row.account == self.event.account { String::new() } else { format!(" of {}", row.account) };
         let finding = format!(
@@ -203,7 +213,6 @@ impl Judgement<'_> {
             || own.is_imported()
             || self.twins.contains(&(own, TransferId::IMPORTED))
             || !state.parameters.asks_when_in_doubt()
-            || !event.route.steps.iter().any(|step| step.kind() == "decrypt")
         {
             return;
         }
@@ -214,7 +223,7 @@ impl Judgement<'_> {
             state.guards.imported.with(name_term(account, path.file_name())).any(|(_, row)| row.at_ms > since_ms)
         };
         let is_known = has_namesake(&event.account) || has_namesake(&state.owner_of(&event.account, path.as_str()));
-        if is_known && self.is_name_suspect(index, TransferId(0)) {
+        if is_known && has_step(state, event, &["decrypt"]) && self.is_name_suspect(index, TransferId(0)) {
             self.twins.insert((own, TransferId::IMPORTED));
             self.earlier_transfer.get_or_insert(TransferId::IMPORTED);
             self.add_objection(
@@ -225,11 +234,13 @@ impl Judgement<'_> {
         }
 
         let doubt = state.parameters.effective(GUARDS_UNREAD_IMPORTS, None).filter(|_| check.compares_files());
-        if doubt.is_some_and(|row| has_imports(state, event, since_ms.max(row.changed_ms.saturating_sub(1)))) {
+        if doubt.is_some_and(|row| has_imports(state, event, since_ms.max(row.changed_ms.saturating_sub(1))))
+            && has_step(state, event, &["decrypt", "decompress", "verify"])
+        {
             self.add_objection(
                 index,
-                "may repeat an imported file, which cannot be compared because it was not decrypted: \
-                 ask the sender, or end these holds with `flotilla guard trust`",
+                "may repeat an imported file, which cannot be compared because it was not decrypted or unpacked: \
+                 ask the sender; `flotilla guard trust` lets later files pass",
             );
         }
     }

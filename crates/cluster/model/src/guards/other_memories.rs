@@ -10,6 +10,9 @@ use crate::names::AccountName;
 use crate::queue::FileSubject;
 use crate::routes::{Step, all_routes_of};
 
+/// Longer than any real chain of accounts.
+const PUBLISHERS_MAX: usize = 16;
+
 /// The `memory` of each guard among the steps. `None` is the account's own.
 pub(super) fn memory_names(steps: &[Step]) -> impl Iterator<Item = Option<String>> {
     let guards = steps.iter().filter(|step| step.kind() == "guard");
@@ -17,12 +20,15 @@ pub(super) fn memory_names(steps: &[Step]) -> impl Iterator<Item = Option<String
 }
 
 impl State {
-    /// Whether a guard has compared these very contents of the file.
+    /// Whether a guard has compared these very contents of the file, here or in an account that has published it.
     pub fn has_compared_contents(&self, file: &FileSubject) -> bool {
-        let senders = self.gate.sender_of(file.transfer).into_iter();
-        senders.flat_map(|sender| self.guards.memories_with_files_of(sender)).any(|memory| {
-            let rows = self.guards.files_with(memory, Fingerprint::of(memory, Likeness::Contents, &file.sha256.0));
-            rows.iter().any(|row| row.transfer == file.transfer)
+        let sources = std::iter::successors(Some(file.transfer), |id| self.transfer(*id)?.published_from());
+        sources.take(PUBLISHERS_MAX).any(|transfer| {
+            let senders = self.gate.sender_of(transfer).into_iter();
+            senders.flat_map(|sender| self.guards.memories_with_files_of(sender)).any(|memory| {
+                let rows = self.guards.files_with(memory, Fingerprint::of(memory, Likeness::Contents, &file.sha256.0));
+                rows.iter().any(|row| row.transfer == transfer)
+            })
         })
     }
 

@@ -115,11 +115,13 @@ impl Planner<'_> {
         self.put_entry(entry, command, list.secrets)
     }
 
-    /// Call this once all routes are planned, because a later route can end the loop or the rivalry of an earlier one.
-    pub(super) fn check_hazards(&mut self, entry: &Entry, before: &State) -> Option<()> {
-        let (account, kind) = entry.item.route_key().ok()?;
-        let checked = crate::resources::route_hazards::check_change(before, &self.state, account.as_ref(), &kind);
-        self.check(entry, checked)
+    /// Call this once everything is planned, because a later change can end the loop or the rivalry of a route.
+    pub(super) fn check_hazards(&mut self, routes: &[&Entry], before: &State) {
+        for entry in routes {
+            let Ok((account, kind)) = entry.item.route_key() else { continue };
+            let checked = crate::resources::route_hazards::check_change(before, &self.state, account.as_ref(), &kind);
+            self.check(entry, checked);
+        }
     }
 
     fn step(&mut self, entry: &Entry, position: usize, mut fields: Fields, list: &mut StepList<'_>) -> Option<Step> {

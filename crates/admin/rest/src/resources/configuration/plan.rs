@@ -53,10 +53,11 @@ pub(super) fn plan(
     planner.keeps_partner_keys |= keeps_partner_keys;
     planner.errors = errors;
     planner.keep_waves(&mut entries);
-    planner.items(&entries)?;
+    let routes = planner.items(&entries)?;
     planner.remove_named_items()?;
     if planner.errors.len() < ERRORS_MAX {
         planner.absent_items(&entries);
+        planner.check_hazards(&routes, state);
     }
     if !planner.errors.is_empty() {
         return Err(refusal(request, planner.errors));
@@ -142,8 +143,8 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Plans the items that differ from the stored ones.
-    pub(super) fn items(&mut self, entries: &[Entry]) -> Result<(), ApiError> {
+    /// Plans the items that differ from the stored ones, and returns the routes among them.
+    pub(super) fn items<'e>(&mut self, entries: &'e [Entry]) -> Result<Vec<&'e Entry>, ApiError> {
         let mut differing = Vec::<&Entry>::new();
         let mut new_items = 0;
         for entry in entries {
@@ -156,7 +157,6 @@ impl<'a> Planner<'a> {
         Command::check_batch_size(new_items, 0)?;
         let mut groups = Vec::new();
         let mut planned_routes = Vec::new();
-        let before = self.state.clone();
         for entry in differing {
             let planned = match entry.item.section {
                 Section::Parameters => self.parameter(entry),
@@ -176,16 +176,13 @@ impl<'a> Planner<'a> {
             }
             Command::check_batch_size(self.commands.len(), self.command_bytes)?;
             if self.errors.len() >= ERRORS_MAX {
-                return Ok(());
+                return Ok(planned_routes);
             }
-        }
-        for entry in planned_routes {
-            self.check_hazards(entry, &before);
         }
         for (entry, shares) in groups {
             self.shared_folders(entry, shares);
         }
-        Ok(())
+        Ok(planned_routes)
     }
 
     pub(super) fn fields(&self, item: &Item) -> Option<Fields> {

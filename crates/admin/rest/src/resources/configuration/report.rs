@@ -111,8 +111,11 @@ impl Planner<'_> {
         }
         let accounts = self.state.partners.accounts().values().map(|row| &row.name);
         let accounts = accounts.filter(|name| only.is_none_or(|only| only == *name));
-        warnings
-            .extend(accounts.filter_map(|name| self.state.left_memory_warning(original, name)).take(PARTNERS_NAMED));
+        warnings.extend(
+            accounts
+                .filter_map(|name| flotilla_routes::lost_memory_warning(original, &self.state, name))
+                .take(PARTNERS_NAMED),
+        );
         self.report.changes = changes;
         self.report.warnings.extend(warnings);
     }

@@ -357,10 +357,12 @@ fn plan(
     let request = ConfigurationRequest { values: secrets, dry_run, keep_partner_keys: true, ..Default::default() };
     let mut planner = Planner::new(admin, state, author, credential, &request);
     // Removals come first, because they make room within the limits of an account.
-    gone.iter()
+    let routes = gone
+        .iter()
         .try_for_each(|item| planner.remove(item))
         .and_then(|()| planner.items(&entries))
         .map_err(|error| vec![error])?;
+    planner.check_hazards(&routes, state);
     if !planner.errors.is_empty() {
         let at_path = |error: &super::errors::FileError| {
             let place = error.place.and_then(|place| paths.get(place.line));
