@@ -386,7 +386,7 @@ fn a_clean_up_is_neither_awaited_nor_taken_for_the_payment() {
 }
 
 #[test]
-fn a_mail_about_a_hold_is_closed_when_the_file_is_stranded_and_again_when_it_is_paid() {
+fn a_mail_about_a_hold_is_closed_when_the_file_is_stranded_and_again_when_it_is_gone() {
     use crate::outcomes::{clerk, closing_mails};
     let mut state = cluster(vec![action(ActionKind::Guard), step(ActionKind::Copy, r#""folder":"away""#)]);
     apply(&mut state, [paying("in")]);
@@ -401,7 +401,7 @@ fn a_mail_about_a_hold_is_closed_when_the_file_is_stranded_and_again_when_it_is_
 
     let mail = claimed(&mut state, 1, 1)[0];
     ended(&mut state, mail, WorkEnd::Done);
-    apply(&mut state, [relocate("a", "away/pay.xml", "out/pay.xml")]);
-    pay(&mut state, "out/pay.xml");
-    assert_eq!(closing_mails(&state), [Accepted]);
+    apply(&mut state, [remove("a", "away/pay.xml")]);
+    passes(&mut state, 61_000);
+    assert_eq!(closing_mails(&state), [Rejected]);
 }
