@@ -87,6 +87,9 @@ async fn an_archive_that_a_guard_has_compared_unopened_is_not_unpacked_for_a_del
     scene.shows("guard list", "\"files\":1").await?;
     scene.run("schedule run alice pay").await?;
     scene.shows("queue list", "a guard has compared pay.gz only before decompress").await?;
+    let steps = "--step 'guard same=contents' --step decompress --step publish=host";
+    let refusal = scene.refusal(&format!("queue retry --all --yes {steps}")).await?;
+    assert!(refusal.contains("add a guard directly after decompress"), "{refusal}");
     assert!(scene.paths("host").await?.is_empty());
     Ok(())
 }

@@ -14,24 +14,39 @@ pub struct RouteUsers<'a> {
     pub is_shared: bool,
 }
 
-/// Each message has the hazard before its colon, and the remedy behind it. `state` must have the route.
-pub fn route_hazards(state: &State, steps: &[Step], users: RouteUsers<'_>) -> Vec<OrderError> {
+/// The rule that a route breaks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Hazard {
+    PartialGuard,
+    RepeatedDelivery,
+    UndeclaredCleanUp,
+    LastingTrigger,
+    OverwritingPartners,
+    ReadableReport,
+    RivalFetch,
+    UnlimitedReceivers,
+}
+
+/// `state` must have the route.
+pub fn route_hazards(state: &State, steps: &[Step], users: RouteUsers<'_>) -> Vec<(Hazard, OrderError)> {
     let first_of = |kind: &str| steps.iter().position(|step| step.kind() == kind).unwrap_or_default();
     let of_kind = |kind: &str, message: Option<String>| message.map(|message| OrderError::at(first_of(kind), message));
     // An account with only further logins is how staff read reports.
     let keeps_report = steps.iter().any(|step| step.kind() == "reconcile");
     let partners = users.accounts.iter().filter(|name| keeps_report && !state.settings_of(name).is_logins_only());
     let partners: Vec<_> = partners.cloned().collect();
+    let rivalry = crate::rival_fetches::rivalry(state, steps, users).filter(|_| !is_paused(steps));
     let found = [
-        crate::check_guard_protection(steps).err(),
-        repeated_delivery(steps),
-        undeclared_clean_up(steps),
-        crate::setting_warnings::lasting_trigger(steps).filter(|_| delivers(steps)),
-        overwriting_partners(state, steps, users),
-        of_kind("reconcile", crate::exposure::readable_report(state, steps, &partners)),
-        of_kind("fetch", crate::rival_fetches::rivalry(state, steps, users).filter(|_| !is_paused(steps))),
+        (Hazard::PartialGuard, crate::check_guard_protection(steps).err()),
+        (Hazard::RepeatedDelivery, repeated_delivery(steps)),
+        (Hazard::UndeclaredCleanUp, undeclared_clean_up(steps)),
+        (Hazard::LastingTrigger, crate::setting_warnings::lasting_trigger(steps).filter(|_| delivers(steps))),
+        (Hazard::OverwritingPartners, overwriting_partners(state, steps, users)),
+        (Hazard::ReadableReport, of_kind("reconcile", crate::exposure::readable_report(state, steps, &partners))),
+        (Hazard::RivalFetch, of_kind("fetch", rivalry)),
+        (Hazard::UnlimitedReceivers, crate::receivers::unlimited_receivers(steps).next()),
     ];
-    found.into_iter().flatten().chain(crate::receivers::unlimited_receivers(steps)).collect()
+    found.into_iter().filter_map(|(hazard, error)| Some((hazard, error?))).collect()
 }
 
 fn delivers(steps: &[Step]) -> bool {
@@ -66,18 +81,29 @@ fn repeated_delivery(steps: &[Step]) -> Option<OrderError> {
     let mut courses = crate::reading::with_unmet_conditions(&unconfirmed).into_iter().chain([unconfirmed]);
     let message = "no step takes the selected files out of the reach of select, so each run would deliver them again: \
                    move or delete the originals, or set repeats on select";
-    (!is_paused(steps)
-        && !steps.iter().any(crate::guarding::is_duplicate_guard)
-        && (courses.any(repeats) || stays_in_reach))
+    (!is_paused(steps) && !guards_selections(steps, position) && (courses.any(repeats) || stays_in_reach))
         .then(|| OrderError::at(position, message))
+}
+
+/// The steps that work on the files of a `select`, among those after it.
+fn steps_of_selection(later: &[Step]) -> &[Step] {
+    later.split(|step| step.kind() == "select" || *step == Step::OnFailure).next().unwrap_or_default()
+}
+
+/// A guard before a `select`, or after the next one, judges other files.
+fn guards_selections(steps: &[Step], first: usize) -> bool {
+    let has_guard = |steps: &[Step]| steps.iter().any(crate::guarding::is_duplicate_guard);
+    let unconfirmed = selections(steps).filter(|(_, select)| !select.repeats);
+    has_guard(&steps[first..])
+        && unconfirmed.map(|(at, _)| steps_of_selection(&steps[at + 1..])).all(|own| has_guard(own) || !delivers(own))
 }
 
 /// Whether the steps after a `select` deliver its files, and only move them to where it finds them again.
 fn moves_within_reach(select: &SelectStep, later: &[Step]) -> bool {
-    let end = later.iter().position(|step| step.kind() == "select" || *step == Step::OnFailure).unwrap_or(later.len());
+    let own = steps_of_selection(later);
     let mut is_in_folder = true;
     let mut has_name = true;
-    for step in &later[..end] {
+    for step in own {
         match StepChange::of(step) {
             Some(StepChange::Move(MoveStep(place)) | StepChange::Rename(RenameStep(place)))
                 if place.account.is_none() =>
@@ -92,9 +118,8 @@ fn moves_within_reach(select: &SelectStep, later: &[Step]) -> bool {
             _ => {}
         }
     }
-    let is_removed =
-        later[..end].iter().any(|step| step.is_afterwards() || StepEffects::of(step).deletes_immediately());
-    is_in_folder && has_name && !is_removed && delivers(&later[..end])
+    let is_removed = own.iter().any(|step| step.is_afterwards() || StepEffects::of(step).deletes_immediately());
+    is_in_folder && has_name && !is_removed && delivers(own)
 }
 
 /// Answers do not wait for a clean-up, so a schedule that pays must not look like one.
@@ -143,6 +168,8 @@ mod tests {
             ("schedule every=1h; select repeats; send site=a", None),
             ("schedule every=1h; select; guard holds_empty; send site=a", Some("deliver them again")),
             ("schedule every=1h; select; guard same=contents; send site=a", None),
+            ("guard same=contents; select names=*.xml; send site=a", Some("deliver them again")),
+            ("select; guard same=contents; send site=a; select folder=b; send site=a", Some("deliver them again")),
             ("schedule every=1h; select recursive; send site=a; move folder=sent", Some("deliver them again")),
             ("schedule every=1h; select folder=o recursive; send site=a; move folder=sent", None),
             ("schedule every=1h; select; send site=a; rename name={name}.done", Some("deliver them again")),
@@ -166,7 +193,10 @@ mod tests {
         ] {
             let found = route_hazards(&state, &steps(lines), users);
             assert_eq!(found.len(), usize::from(expected.is_some()), "{lines}: {found:?}");
-            assert!(found.iter().zip(expected).all(|(one, text)| one.message.contains(text)), "{lines}: {found:?}");
+            assert!(
+                found.iter().zip(expected).all(|((_, one), text)| one.message.contains(text)),
+                "{lines}: {found:?}"
+            );
         }
     }
 }

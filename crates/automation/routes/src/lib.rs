@@ -104,7 +104,7 @@ pub use flotilla_values::Decimal;
 pub use guarding::{
     check_guard_positions, check_guard_protection, check_guarded_input, guard_check, wait_before_guard,
 };
-pub use hazards::{RouteUsers, overwriting_partners, route_hazards};
+pub use hazards::{Hazard, RouteUsers, overwriting_partners, route_hazards};
 pub use idle_routes::idle_route_warning;
 pub use kinds::*;
 pub use names::{Naming, NamingError};

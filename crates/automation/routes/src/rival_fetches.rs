@@ -84,7 +84,13 @@ fn both_get_copy(one: &FetchStep, other: &FetchStep) -> bool {
         && (takes_files_of(one, other) || takes_files_of(other, one) || share_names(one, other))
 }
 
-/// Whether a name can match both patterns, as `pay1.csv` matches `pay*` and `*.csv`.
+/// Whether the patterns tell partners apart within the name, as `*_ACME_*` and `*_BOLT_*` do.
+fn have_other_marks(own: &str, theirs: &str) -> bool {
+    let mark = |pattern: &str| Some(pattern.split_once('*')?.1.rsplit_once('*')?.0.to_lowercase());
+    mark(own).zip(mark(theirs)).is_some_and(|(own, theirs)| !own.contains(&theirs) && !theirs.contains(&own))
+}
+
+/// Whether an ordinary name can match both patterns, as `pay1.csv` matches `pay*` and `*.csv`.
 fn can_meet(own: &str, theirs: &str) -> bool {
     let ends = |pattern: &str| {
         let (start, _) = pattern.split_once('*').filter(|_| !differs_by_account(pattern))?;
@@ -93,7 +99,7 @@ fn can_meet(own: &str, theirs: &str) -> bool {
     ends(own).zip(ends(theirs)).is_some_and(|(own, theirs)| {
         (own.0.starts_with(&theirs.0) || theirs.0.starts_with(&own.0))
             && (own.1.ends_with(&theirs.1) || theirs.1.ends_with(&own.1))
-    })
+    }) && !have_other_marks(own, theirs)
 }
 
 /// Whether a file can match the names of both steps. An `exclude` may separate them.
@@ -294,6 +300,7 @@ mod tests {
     #[test]
     fn neighbours_that_cannot_meet_get_no_warning() {
         for (first, second) in [
+            ("names=*_ACME_*.csv deletes", "names=*_BOLT_*.csv deletes"),
             ("folder=d recursive move_to=d/done", "folder=d/done"),
             ("names=a_*.csv marker={stem}.ok deletes", "names=b_*.csv marker={stem}.ok deletes"),
         ] {

@@ -116,7 +116,7 @@ pub async fn retry_many(
                     .remedy("omit steps to retry from the failed step, or discard the events"));
             }
             let steps = steps::read_all(given, &[], &admin.parts().secrets)?;
-            super::routes::check_against(&admin.fresh_view().await?.state, &steps, &[])?;
+            super::route_hazards::check_unsaved(&admin.fresh_view().await?.state, &steps)?;
             Some(steps)
         }
         None => None,

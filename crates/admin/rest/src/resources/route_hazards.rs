@@ -1,10 +1,10 @@
 //! Refuses a route that would begin to do harm. A stored route that already does so can be changed and applied again.
 
 use flotilla_model::routes::accounts_of_route;
-use flotilla_model::{AccountName, KindPattern, RouteVersion, State};
-use flotilla_routes::{OrderError, RouteUsers};
+use flotilla_model::{AccountName, KindPattern, RouteVersion, State, Step};
+use flotilla_routes::{Hazard, OrderError, RouteUsers};
 
-use super::routes::{misplaced_step, put_command};
+use super::routes::{check_against, misplaced_step, put_command};
 use crate::error::ApiError;
 
 /// Checks the route of an account, or without an account a shared one.
@@ -43,21 +43,25 @@ pub(super) fn check_change(
     let mut found = hazards(after, account, kind);
     if !found.is_empty() {
         let known = hazards(before, account, kind);
-        found.retain(|one| known.iter().all(|stored| cause_of(stored) != cause_of(one)));
+        found.retain(|(hazard, _)| known.iter().all(|(stored, _)| stored != hazard));
     }
-    found.into_iter().next().map_or(Ok(()), |error| Err(misplaced_step(error)))
+    found.into_iter().next().map_or(Ok(()), |(_, error)| Err(misplaced_step(error)))
 }
 
-fn hazards(state: &State, account: Option<&AccountName>, kind: &KindPattern) -> Vec<OrderError> {
+/// Checks steps that run, or are tested, without being saved.
+pub(super) fn check_unsaved(state: &State, steps: &[Step]) -> Result<(), ApiError> {
+    check_against(state, steps, &[])?;
+    if state.parameters.asks_when_in_doubt() {
+        flotilla_routes::check_guard_protection(steps).map_err(misplaced_step)?;
+    }
+    Ok(())
+}
+
+fn hazards(state: &State, account: Option<&AccountName>, kind: &KindPattern) -> Vec<(Hazard, OrderError)> {
     let Some(row) = state.routes.route_in_use(account, kind) else { return Vec::new() };
     let shared = state.routes.shared_routes().get(kind).filter(|_| account.is_none());
     let members = shared.into_iter().flat_map(|shared| accounts_of_route(state, shared));
     let accounts: Vec<_> = members.chain(account).cloned().collect();
     let users = RouteUsers { accounts: &accounts, is_shared: account.is_none() };
     flotilla_routes::route_hazards(state, &row.route.steps, users)
-}
-
-/// The message without its remedy and the numbers of steps.
-fn cause_of(hazard: &OrderError) -> String {
-    hazard.message.chars().take_while(|letter| *letter != ':').filter(|letter| !letter.is_ascii_digit()).collect()
 }

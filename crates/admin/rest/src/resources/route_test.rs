@@ -14,7 +14,7 @@ use flotilla_model::{
 use flotilla_routes::{TestInput, TestOrder};
 use ring::digest::{Context, SHA256, digest};
 
-use super::routes::{check_against, check_order, kind_of};
+use super::routes::{check_order, kind_of};
 use super::{name_in_path, steps};
 use crate::Admin;
 use crate::error::ApiError;
@@ -170,7 +170,7 @@ fn unsaved(
     let kind = kind.map_or_else(|| kind_of(&RouteQuery { kind: None }), Ok)?;
     let steps = steps::read_all(given, &[], &admin.parts().secrets)?;
     check_order(&kind, &steps)?;
-    check_against(state, &steps, &[])?;
+    super::route_hazards::check_unsaved(state, &steps)?;
     let route = Arc::new(Route { steps, ..Route::default() });
     Ok(Chosen { kind: kind.as_str().to_owned(), route, is_saved: false, is_shared: false })
 }
