@@ -46,11 +46,17 @@ pub(crate) fn may_be_cut(row: &Row, column: usize) -> bool {
     row.loose_delimiter == Some(b',') && !row.quoted.iter().any(|at| (column..=column + 1).contains(at))
 }
 
+/// Whether the letters in a text such as `101A` or `221 High` are no currency.
+fn is_like_reference(text: &str) -> bool {
+    let letters = text.chars().filter(|letter| letter.is_alphabetic()).count();
+    text.contains(char::is_lowercase) || (letters != 0 && letters != 3 && !text.contains('.'))
+}
+
 /// The fields that continue the first one, if they read like the groups of one amount.
 fn later_groups<'a>(fields: &'a [Cow<'a, str>]) -> Option<&'a [Cow<'a, str>]> {
     let (first, rest) = fields.split_first()?;
     let is_last = |text: &Cow<'_, str>| {
-        let text = if text.contains(char::is_lowercase) { text.as_ref() } else { without_unit(text) };
+        let text = if is_like_reference(text) { text.as_ref() } else { without_unit(text) };
         let (units, decimals) = text.split_once('.').unwrap_or((text, "0"));
         has_digits(units, 3..=3) && has_digits(decimals, 1..=usize::MAX)
     };

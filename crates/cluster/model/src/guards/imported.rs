@@ -174,9 +174,17 @@ fn uploaded_contents(event: &EventRecord) -> Option<Sha256> {
 }
 
 /// Whether the run's route or another one of its account has a step of these kinds.
-fn has_step(state: &State, event: &EventRecord, kinds: &[&str]) -> bool {
+fn has_step(state: &State, event: &EventRecord, is_wanted: impl Fn(&Step) -> bool) -> bool {
     let others = all_routes_of(state, &event.account).flat_map(|route| &route.steps);
-    event.route.steps.iter().chain(others).any(|step| kinds.contains(&step.kind()))
+    event.route.steps.iter().chain(others).any(is_wanted)
+}
+
+/// A detached signature leaves its file as it is.
+fn opens_files(step: &Step) -> bool {
+    match step {
+        Step::Action { kind: ActionKind::Verify, settings } => !settings.contains(r#""signature":""#),
+        _ => matches!(step.kind(), "decrypt" | "decompress"),
+    }
 }
 
 impl Judgement<'_> {
@@ -223,7 +231,8 @@ impl Judgement<'_> {
             state.guards.imported.with(name_term(account, path.file_name())).any(|(_, row)| row.at_ms > since_ms)
         };
         let is_known = has_namesake(&event.account) || has_namesake(&state.owner_of(&event.account, path.as_str()));
-        if is_known && has_step(state, event, &["decrypt"]) && self.is_name_suspect(index, TransferId(0)) {
+        let decrypts = |step: &Step| step.kind() == "decrypt";
+        if is_known && has_step(state, event, decrypts) && self.is_name_suspect(index, TransferId(0)) {
             self.twins.insert((own, TransferId::IMPORTED));
             self.earlier_transfer.get_or_insert(TransferId::IMPORTED);
             self.add_objection(
@@ -235,7 +244,7 @@ impl Judgement<'_> {
 
         let doubt = state.parameters.effective(GUARDS_UNREAD_IMPORTS, None).filter(|_| check.compares_files());
         if doubt.is_some_and(|row| has_imports(state, event, since_ms.max(row.changed_ms.saturating_sub(1))))
-            && has_step(state, event, &["decrypt", "decompress", "verify"])
+            && has_step(state, event, opens_files)
         {
             self.add_objection(
                 index,

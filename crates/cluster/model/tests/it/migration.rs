@@ -393,3 +393,14 @@ fn after_an_import_encrypted_files_wait_for_trust_and_a_namesake_is_held_once() 
     assert!(judged(&mut state, "a", "pay.pgp", 72, by_contents()).contains("encrypted again"));
     assert_eq!(judged(&mut state, "a", "next/pay.pgp", 73, by_contents()), "");
 }
+
+#[test]
+fn a_detached_signature_keeps_files_comparable_with_imports() {
+    for (settings, is_held) in [(r#"{"signature":"{name}.sig"}"#, false), ("{}", true)] {
+        let verify = Step::Action { kind: ActionKind::Verify, settings: settings.to_owned() };
+        let mut state = cluster(vec![action(ActionKind::Guard), verify]);
+        set_when_in_doubt(&mut state, "ask");
+        apply(&mut state, [begin_import("a"), imported("a", "in/pay.xml", 70)]);
+        assert_eq!(judged(&mut state, "a", "new.xml", 74, by_contents()).contains("guard trust"), is_held);
+    }
+}
