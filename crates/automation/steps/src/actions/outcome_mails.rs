@@ -27,6 +27,10 @@ fn closing_words(mail: &ClosingMail, language: Language) -> [String; 2] {
             "stopped",
             "This file was answered as accepted, but a late AS2 receipt has refused it. No route sends a correction: tell the sender.",
         ),
+        (None, _) if mail.are_stranded => (
+            "stopped",
+            "A schedule was to deliver this file, but can no longer find it. See its page, and put it back or tell the sender.",
+        ),
         (None, FileOutcome::Accepted) => ("accepted", "The file has now been processed. Nothing is left to do."),
         (None, FileOutcome::Rejected) => {
             ("rejected", "The file was rejected, withdrawn or discarded before any delivery.")
@@ -161,7 +165,7 @@ mod tests {
         let to = NotifiedPerson { server: String::new(), address: String::new(), is_partner: true };
         for answer_end in [None, Some(AnswerEnd::Completed), Some(AnswerEnd::GivenUp)] {
             for outcome in FileOutcome::ALL {
-                let mail = ClosingMail { to: to.clone(), outcome, files: Vec::new(), answer_end };
+                let mail = ClosingMail { to: to.clone(), outcome, files: Vec::new(), answer_end, are_stranded: false };
                 let english = closing_words(&mail, Language::english());
                 let german = closing_words(&mail, Language::find("de").unwrap());
                 assert!(english[0] != german[0] && english[1] != german[1], "{german:?}");

@@ -116,7 +116,13 @@ pub(super) fn queue_answer_mails(state: &mut State, row: &mut OutcomeWatch) {
     for notice in std::mem::take(&mut row.answers.notices.0) {
         let is_due = notice.end.is_some() && !is_being_sent(state, notice.mail);
         let files = vec![line_of(row)];
-        let mail = ClosingMail { to: notice.to.clone(), outcome: notice.outcome, files, answer_end: notice.end };
+        let mail = ClosingMail {
+            to: notice.to.clone(),
+            outcome: notice.outcome,
+            files,
+            answer_end: notice.end,
+            are_stranded: false,
+        };
         if !(is_due && queue_closing_mail(state, &row.account, &mail, row.node)) {
             row.answers.notices.0.push(notice);
         }

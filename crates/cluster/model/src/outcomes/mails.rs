@@ -41,6 +41,9 @@ pub struct ClosingMail {
     /// Set if the mail is about the answer that reports `outcome`, and not about the file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub answer_end: Option<AnswerEnd>,
+    /// The files have missed their schedule, but can still be delivered.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub are_stranded: bool,
 }
 
 impl ClosingMail {
@@ -147,14 +150,15 @@ pub(super) fn queue_closing_mails(state: &mut State, ended: &[(OutcomeKey, FileO
     for (key, outcome) in ended {
         let Some(row) = state.runs.watches.get(key) else { continue };
         for person in &row.notified {
-            let group = groups.entry((row.account.clone(), person.clone(), *outcome, row.node)).or_default();
-            group.push(line_of(row));
+            let news = (*outcome, !row.answers.is_closed);
+            groups.entry((row.account.clone(), person.clone(), news, row.node)).or_default().push(line_of(row));
         }
     }
 
-    for ((account, person, outcome, node), all) in groups {
+    for ((account, person, (outcome, are_stranded), node), all) in groups {
         for files in all.chunks(FILES_PER_MAIL) {
-            let mail = ClosingMail { to: person.clone(), outcome, files: files.to_vec(), answer_end: None };
+            let mail =
+                ClosingMail { to: person.clone(), outcome, files: files.to_vec(), answer_end: None, are_stranded };
             if !queue_closing_mail(state, &account, &mail, node) {
                 return;
             }

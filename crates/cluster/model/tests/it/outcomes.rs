@@ -117,7 +117,10 @@ fn a_person_who_was_told_of_two_failures_gets_one_closing_mail() {
     apply(&mut state, [Command::Tick { now_ms: CREATED_MS + 5_000 }]);
     let mails: Vec<_> = state.queue.events().values().filter_map(ClosingMail::of).collect();
     let files = vec![(TransferId(1), "pay".to_owned())];
-    assert_eq!(mails, [ClosingMail { to, outcome: FileOutcome::Accepted, files, answer_end: None }]);
+    assert_eq!(
+        mails,
+        [ClosingMail { to, outcome: FileOutcome::Accepted, files, answer_end: None, are_stranded: false }]
+    );
 }
 
 #[test]

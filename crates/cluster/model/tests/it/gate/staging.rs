@@ -398,6 +398,8 @@ fn a_mail_about_a_hold_is_closed_when_the_file_is_stranded_and_again_when_it_is_
     apply(&mut state, [remove("a", "in/pay.xml")]);
     passes(&mut state, 61_000);
     assert_eq!(closing_mails(&state), [Failed]);
+    let mut mails = state.queue.events().values().filter_map(flotilla_model::outcomes::ClosingMail::of);
+    assert!(mails.all(|mail| mail.are_stranded));
 
     let mail = claimed(&mut state, 1, 1)[0];
     ended(&mut state, mail, WorkEnd::Done);
