@@ -83,7 +83,7 @@ fn a_unit_or_a_hidden_type_does_not_hide_a_payment() {
         fails(CSV, "a=sum(b)", &file, "line 2");
     }
     for reference in ["101A", "100 MAIN"] {
-        check(CSV, "", "a=sum(b)", &format!("a,b,c\nAcme,250,{reference}\nBolt,80.45,x"), "330.45");
+        check(CSV, "", "a=sum(b)", format!("a,b,c\nAcme,250,{reference}\nBolt,80.45,x"), "330.45");
     }
     for last in ["D,Dora;500", "\u{FEFF}D;Dora;500"] {
         fails(CSV, "a=sum(c[a=D])", &format!("a;b;c\nD;Acme;10\n{last}"), "line 3");

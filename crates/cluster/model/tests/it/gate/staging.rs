@@ -387,6 +387,8 @@ fn a_clean_up_is_neither_awaited_nor_taken_for_the_payment() {
 
 #[test]
 fn a_mail_about_a_hold_is_closed_when_the_file_is_stranded_and_again_when_it_is_gone() {
+    use flotilla_model::outcomes::ClosingMail;
+
     use crate::outcomes::{clerk, closing_mails};
     let mut state = cluster(vec![action(ActionKind::Guard), step(ActionKind::Copy, r#""folder":"away""#)]);
     apply(&mut state, [paying("in")]);
@@ -398,8 +400,7 @@ fn a_mail_about_a_hold_is_closed_when_the_file_is_stranded_and_again_when_it_is_
     apply(&mut state, [remove("a", "in/pay.xml")]);
     passes(&mut state, 61_000);
     assert_eq!(closing_mails(&state), [Failed]);
-    let mut mails = state.queue.events().values().filter_map(flotilla_model::outcomes::ClosingMail::of);
-    assert!(mails.all(|mail| mail.are_stranded));
+    assert!(state.queue.events().values().filter_map(ClosingMail::of).all(|mail| mail.are_stranded));
 
     let mail = claimed(&mut state, 1, 1)[0];
     ended(&mut state, mail, WorkEnd::Done);
