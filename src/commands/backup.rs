@@ -197,6 +197,20 @@ async fn next_archive(folder: &Path, newest: Option<&Path>) -> PathBuf {
     name()
 }
 
+/// A restore of the folder takes its last archive, which must not be that of a test copy or of an unrelated cluster.
+fn check_owner(folder: &BackupFolder, begun: &BackupPermission) -> Result<()> {
+    let (Some(newest), Some(continued)) = (&folder.newest_beginning, &begun.continued_clusters) else { return Ok(()) };
+    let is_own =
+        |archive: &Beginning| archive.cluster_id == begun.cluster_id || continued.contains(&archive.cluster_id);
+    ensure!(
+        is_own(newest) || folder.oldest_beginning.as_ref().is_some_and(is_own),
+        "the folder has the backups of another cluster, {} ({}), and a restore would take this backup in their place: use another folder",
+        newest.cluster_name,
+        newest.cluster_id
+    );
+    Ok(())
+}
+
 async fn back_up<W: Write + Send + 'static>(
     arguments: &BackupArguments,
     client: Client,
@@ -206,6 +220,7 @@ async fn back_up<W: Write + Send + 'static>(
 ) -> Result<(BackupSummary, W)> {
     let begun = begin(&client).await?;
     let mut warnings = password_warnings(&begun, password.is_some(), arguments.no_archive_password)?;
+    folder.map_or(Ok(()), |folder| check_owner(folder, &begun))?;
     let earlier = folder.and_then(|folder| folder.newest_beginning.as_ref());
     if let Some(other) = earlier.filter(|earlier| earlier.cluster_id != begun.cluster_id) {
         warnings.push(format!(

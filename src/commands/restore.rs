@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use anyhow::Result;
-use flotilla_backup::Meter;
+use anyhow::{Result, bail};
+use flotilla_backup::{Meter, later_archive};
 use flotilla_cli::exit::{CHECK_FAILED, coded};
 use flotilla_cli::output::{Format, remark, table};
 use flotilla_cli::program::{RestoreArguments, SafeguardArguments};
@@ -25,6 +25,13 @@ pub(super) async fn run(arguments: &RestoreArguments, format: Format) -> Result<
         source_folder: folder_of(&arguments.archive),
     };
     let password = password(arguments.archive_password_file.as_deref())?;
+    let later = arguments.safeguards.run_pending_steps.then(|| later_archive(&arguments.archive, password.as_deref()));
+    if let Some(later) = later.flatten() {
+        bail!(
+            "{} is a later backup of the same cluster, so --run-pending-steps could deliver files twice: restore that one, or omit the option",
+            later.display()
+        );
+    }
     let source = source(&arguments.archive)?;
     let meter = Arc::new(Meter::default());
     let total_bytes = AtomicU64::new(source.length.unwrap_or_default());

@@ -264,3 +264,25 @@ async fn a_restored_node_starts_only_after_its_original_has_stopped() -> Result<
     ensure!(continued.parse::<jiff::Timestamp>()?.as_second() > second, "the lost period ends at {continued}");
     Ok(())
 }
+
+#[tokio::test]
+async fn a_second_restore_cannot_run_the_pending_steps_without_asking() -> Result<()> {
+    let original = Scene::start_with(1, &[]).await?;
+    let backup = Backup::of(&original).await?;
+    backup.restore_folder(&["--run-pending-steps"], &[]).await?;
+    let refusal = backup.restore_folder(&["--run-pending-steps"], &[]).await.err().context("restored twice")?;
+    ensure!(refusal.to_string().contains("an earlier recovery has continued this cluster"), "{refusal}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_backup_folder_takes_no_archive_of_an_isolated_copy() -> Result<()> {
+    let original = Scene::start_with(1, &[]).await?;
+    let folder = tempfile::tempdir()?;
+    let command = format!("backup --out {}/", folder.path().display());
+    original.run(&command).await?;
+    let (copy, _) = Backup::of(&original).await?.restore(&["--stopped"], &[]).await?;
+    let refusal = copy.refusal(&command).await?;
+    ensure!(refusal.contains("backups of another cluster"), "{refusal}");
+    Ok(())
+}

@@ -26,6 +26,9 @@ pub struct BackupPermission {
     /// The state may name encrypted contents by their BLAKE3, which needs version 2 of the archive.
     #[serde(default)]
     pub has_blake3: bool,
+    /// The clusters whose work this one continues after a recovery. An isolated copy continues none. Absent before release 0.11.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub continued_clusters: Option<Vec<String>>,
 }
 
 impl std::fmt::Debug for BackupPermission {

@@ -16,6 +16,8 @@ pub struct BackupFolder {
     pub newest: Option<PathBuf>,
     /// The first part of that archive, if it can be read.
     pub newest_beginning: Option<Beginning>,
+    /// The first part of the archive that has begun the folder.
+    pub oldest_beginning: Option<Beginning>,
     _lock: File,
 }
 
@@ -35,10 +37,21 @@ impl BackupFolder {
         if is_locked {
             remove_unfinished(path);
         }
-        let newest = archives(path)?.pop();
+        let mut all = archives(path)?;
+        let newest = all.pop();
+        let oldest_beginning = all.first().and_then(|archive| beginning_of(archive, password));
         let newest_beginning = newest.as_deref().and_then(|archive| beginning_of(archive, password));
-        Ok(Self { path: path.to_owned(), newest, newest_beginning, _lock: lock })
+        Ok(Self { path: path.to_owned(), newest, newest_beginning, oldest_beginning, _lock: lock })
     }
+}
+
+/// The last archive in the folder of this one, if it is a later backup of the same cluster.
+pub fn later_archive(archive: &Path, password: Option<&Password>) -> Option<PathBuf> {
+    let archive = archive.canonicalize().ok().filter(|path| path.is_file())?;
+    let last = archives(archive.parent()?).ok()?.pop().filter(|last| *last != archive)?;
+    let own = beginning_of(&archive, password)?;
+    let other = beginning_of(&last, password)?;
+    (other.cluster_id == own.cluster_id && other.started_at > own.started_at).then_some(last)
 }
 
 fn remove_unfinished(folder: &Path) {

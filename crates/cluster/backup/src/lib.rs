@@ -33,7 +33,7 @@ mod sealing;
 mod state_file;
 mod write;
 
-pub use destination::BackupFolder;
+pub use destination::{BackupFolder, later_archive};
 pub use error::ArchiveError;
 pub use folder::SavedContent;
 pub use format::{

@@ -106,6 +106,7 @@ async fn begin(
     let permission = permission.map_err(|error| ApiError::internal(error.to_string()))?;
     let permit = admin.authorise(&caller, StaffAction::Operation(operation(&state, &secrets))).await?;
     tracing::warn!(by = %caller.name, remote = caller.remote, "backup started: it includes the cluster secret and all files");
+    let continued = flotilla_model::recovery::restore_points(&state).into_iter().filter(|_| !state.is_isolated());
     Ok(web::Json(BackupPermission {
         permission,
         expires_at: from_ms(expires_ms),
@@ -115,6 +116,7 @@ async fn begin(
         secrets: permit.export_all_secrets(&secrets)?,
         is_encryption_on: state.encryption.current_data_key().is_some(),
         has_blake3: true,
+        continued_clusters: Some(continued.map(|point| format!("{:032x}", point.cluster)).collect()),
         has_outside_root_key: admin.parts().facts.has_outside_root_key(),
     }))
 }

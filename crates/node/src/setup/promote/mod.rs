@@ -45,6 +45,7 @@ use crate::setup::restore::OriginalCluster;
 
 pub use error::PromoteError;
 pub use findings::PromotionFindings;
+pub(super) use late_files::note_recovery;
 pub use late_files::{
     LateFile, LateFiles, LateFilesOptions, LateRestoreError, Lateness, RestoreResult, RestoredItem, RestoredLateFiles,
     late_files, restore_late_files,

@@ -236,8 +236,12 @@ impl RecoveryPlan {
         inventory.copy(&state, &stores, dir, runtime, meter)?;
         findings.note_contents(&state, &inventory);
         dir.write_json(&dir.recovery_file(), &findings)?;
+        let lineage = flotilla_model::recovery::lineage(&state);
         let mut made = settle(options, dir, store, recovery.inheritance(state, &inventory, &findings))?;
         add_findings(&mut made.recovery, &findings);
+        if let Some(new) = u128::from_str_radix(&made.cluster_id, 16).ok().filter(|_| !options.is_stopped) {
+            super::promote::note_recovery(&recovery.survivor.dir, lineage, new);
+        }
         unfinished.finish()?;
         Ok((made, findings))
     }

@@ -1,6 +1,7 @@
 //! A note beside an archive, or in a survivor's folder, of the `{counter}` values that earlier restores have continued from.
 //!
-//! The gaps follow from the state, so without the note two clusters from one archive would use the same numbers.
+//! The gaps follow from the state, so without the note two clusters from one archive would use the same numbers. Both could also run
+//! the same pending steps.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -35,10 +36,16 @@ impl CounterNote {
         Ok(note.map_err(RestoreError::CounterNote)?.unwrap_or_default())
     }
 
-    /// Whether an earlier restore has created a cluster whose numbers `state` does not know.
-    pub(super) fn is_unknown_to(&self, state: &State) -> bool {
+    /// Whether an earlier restore has created a cluster whose work `state` does not know.
+    pub(super) fn has_other_cluster(&self, state: &State) -> bool {
         let former = recovery::restore_points(state).into_iter().map(|point| point.cluster);
-        !self.next.is_empty() && former.chain([state.cluster().id]).all(|id| format!("{id:032x}") != self.cluster_id)
+        !self.cluster_id.is_empty()
+            && former.chain([state.cluster().id]).all(|id| format!("{id:032x}") != self.cluster_id)
+    }
+
+    /// Like [`Self::has_other_cluster`], if that cluster has counters.
+    pub(super) fn is_unknown_to(&self, state: &State) -> bool {
+        !self.next.is_empty() && self.has_other_cluster(state)
     }
 
     /// Advances each counter past the numbers of the original cluster, and past those of the earlier restores.

@@ -73,11 +73,12 @@ impl FollowUp {
 
     /// Leaves the note for a later restore. A failure is only reported, because archives and old disks are often read-only.
     pub(super) fn leave_note(&mut self, note: CounterNote, state: &State, options: &RestoreOptions) {
-        if options.is_stopped || self.counters.is_empty() {
+        if options.is_stopped {
             return;
         }
         let problem = match options.source_folder.as_ref().map(|folder| note.write(folder, state, &self.counters)) {
             Some(Ok(())) => return,
+            _ if self.counters.is_empty() => return,
             Some(Err(error)) => error.to_string(),
             None => "the archive is not in a folder".to_owned(),
         };

@@ -150,6 +150,11 @@ pub enum RestoreError {
     ClockBehind { state_time: String },
     #[error("the note of an earlier restore is not usable: {0}; repair it, or delete it and choose a --counter-gap")]
     CounterNote(DataDirError),
+    #[error(
+        "an earlier recovery has continued this cluster, so --run-pending-steps could deliver files twice: \
+         omit the option, or delete {note:?} if that recovery's cluster has never run"
+    )]
+    RestoredBefore { note: PathBuf },
     #[error("the new state contains no report of the recovery")]
     NoReport,
     #[error("the system's random number generator failed")]

@@ -40,6 +40,10 @@ impl Inheritance {
             Some(folder) => CounterNote::read(folder, state)?,
             None => CounterNote::default(),
         };
+        let runs_steps = options.safeguards.waivers.runs_pending_steps;
+        if let Some(folder) = options.source_folder.as_ref().filter(|_| runs_steps && note.has_other_cluster(state)) {
+            return Err(RestoreError::RestoredBefore { note: CounterNote::path(folder, state) });
+        }
         let mut follow_up = FollowUp::prepare(state, options, &note, now_ms);
         let node = state.settle(&NewHome {
             cluster_id: random_number().ok_or(RestoreError::Random)?,

@@ -30,6 +30,7 @@ use crate::data_dir::{DataDir, Identity};
 use crate::succession::Superseded;
 
 pub use listing::{LateFile, LateFiles, LateFilesOptions, Lateness, late_files};
+pub(in crate::setup) use receivers::note_recovery;
 pub use report::{RestoreResult, RestoredItem, RestoredLateFiles};
 pub use restore::{LateRestoreError, restore_late_files};
 

@@ -57,6 +57,14 @@ pub(super) fn note_receiver(dirs: &[DataDir], from: u128, into: u128) -> Result<
     Ok(receivers)
 }
 
+/// Notes that `recover` has continued from the folder, so that a later restore of its late files asks before each delivery. A folder
+/// that cannot be written is reported by that restore.
+pub(in crate::setup) fn note_recovery(dir: &DataDir, from: u128, into: u128) {
+    if let Err(error) = note_receiver(std::slice::from_ref(dir), from, into) {
+        tracing::warn!(%error, "the recovery was not noted in the survivor's folder");
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
