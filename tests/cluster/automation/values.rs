@@ -73,10 +73,8 @@ async fn each_file_keeps_its_values_through_later_steps_and_a_retry() -> Result<
 async fn a_sum_that_may_lack_a_row_waits_for_a_person() -> Result<()> {
     let scene = Scene::automated(1, &[]).await?;
     scene.partner("host", &[]).await?;
-    scene
-        .run("route set alice --step 'read from=csv values=sum=sum(Amount)|all-rows|or:0' --step publish=host")
-        .await?;
-    scene.upload(0, "alice", "mixed.csv", b"Name;Amount\nAnn;10\nBob,5000\n".to_vec()).await?;
+    scene.run("route set alice --step 'read from=csv values=sum=sum(Amount)' --step publish=host").await?;
+    scene.upload(0, "alice", "mixed.csv", b"Name,Amount,Ref\nAnn,10,x\nBob,5000,75\n".to_vec()).await?;
     scene.shows("transfer list --state held", "a sum or count may be incomplete").await?;
     assert_eq!(scene.process("whole.csv", b"Amount;Name\n10;Ann\n".to_vec()).await?, "");
     assert_eq!(scene.paths("host").await?, ["whole.csv"]);

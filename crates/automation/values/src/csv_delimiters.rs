@@ -138,17 +138,29 @@ fn is_garbled(row: &Row, source: &RowSource) -> bool {
         && DELIMITERS.iter().copied().map(char::from).any(|other| first.contains(other) && has_amount_at(other))
 }
 
-/// Whether the tested fields would match without a byte order mark, or if a short row had no other delimiter in them.
+/// Whether the tested fields would match without invisible marks or a spreadsheet's apostrophe, or if a short row had no other delimiter in them.
 fn hides_tested_text(row: &Row, source: &RowSource) -> bool {
     let texts = texts_of(row);
     let is_short =
         source.span().is_some_and(|(column, _)| texts.len() <= column) && texts.iter().any(|text| is_figure(text));
+    let is_mark = |letter: char| {
+        letter.is_control() || matches!(letter, '\u{feff}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\'')
+    };
     let cleaned = texts.iter().map(|text| {
-        let text = text.trim_start_matches('\u{feff}');
+        let text = text.trim_start_matches("ï»¿").trim_matches(is_mark);
         let is_other = |letter: char| is_short && DELIMITERS.iter().any(|one| char::from(*one) == letter);
         text.split(is_other).next().unwrap_or_default()
     });
-    !meets_tests(&texts, source) && meets_tests(&cleaned.collect::<Vec<_>>(), source)
+    !meets_tests(&texts, source)
+        && (meets_tests(&cleaned.collect::<Vec<_>>(), source) || is_spaced_entry(&texts, source))
+}
+
+/// Whether the row is one cell, in which blanks separate the fields of an entry.
+fn is_spaced_entry(texts: &[Cow<'_, str>], source: &RowSource) -> bool {
+    let [only] = texts else { return false };
+    let fields: Vec<_> = only.split_whitespace().collect();
+    let has_amount = source.span().and_then(|(column, _)| fields.get(column)).is_some_and(|text| is_figure(text));
+    has_amount && source.required_texts().next().is_some() && meets_tests(&fields, source)
 }
 
 /// Whether the entry's amount is only the decimals of one that another delimiter would show, as in `Bob;1250,50`.

@@ -33,6 +33,12 @@ pub(crate) struct WidthSearch {
     typed_comma: Option<ReadPosition>,
     /// An entry shows that a column of texts follows the amounts.
     has_second_text: bool,
+    /// The first amount that reads like `5.000`.
+    grouped: Option<ReadPosition>,
+    /// An amount has two decimals.
+    has_cents: bool,
+    /// The first row whose lines each read like an entry.
+    joined: Option<ReadPosition>,
     /// The first row that no column of numbers explains.
     evident: Option<(ReadPosition, ReadProblem)>,
 }
@@ -46,23 +52,36 @@ pub(crate) fn may_be_cut(row: &Row, column: usize) -> bool {
     row.loose_delimiter == Some(b',') && !row.quoted.iter().any(|at| (column..=column + 1).contains(at))
 }
 
-/// Whether the letters in a text such as `101A` or `221 High` are no currency.
-fn is_like_reference(text: &str) -> bool {
-    let letters = text.chars().filter(|letter| letter.is_alphabetic()).count();
-    text.contains(char::is_lowercase) || (letters != 0 && letters != 3 && !text.contains('.'))
+/// Units that are no code of three capitals.
+const UNIT_WORDS: &str = "eur euro euros usd gbp chf kr zł kč ft lei fr rs cr dr";
+
+/// Whether the text behind a number is a sign or a currency, unlike that in `101A` or `221 High`.
+fn is_unit(rest: &str) -> bool {
+    let word = rest.trim_matches(['-', '+', ' ', '\u{a0}', '€', '$', '£', '.', '/']);
+    let is_code = word.len() == 3 && word.bytes().all(|byte| byte.is_ascii_uppercase());
+    word.is_empty() || is_code || UNIT_WORDS.split(' ').any(|known| known == word.to_lowercase())
+}
+
+/// The digits at the start of the text, and the rest.
+fn split_digits(text: &str) -> (&str, &str) {
+    text.split_at(text.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(text.len()))
+}
+
+/// Whether the text reads like the end of `5,250.00 kr`.
+fn is_last_group(text: &str) -> bool {
+    let (units, rest) = split_digits(text);
+    let (decimals, behind) = rest.strip_prefix('.').map_or(("", rest), split_digits);
+    let is_word =
+        |text: &str| !text.contains(|letter: char| letter.is_ascii_digit()) && text.split_whitespace().count() < 2;
+    units.len() == 3 && (is_unit(behind) || ((!decimals.is_empty() || units == "000") && is_word(behind)))
 }
 
 /// The fields that continue the first one, if they read like the groups of one amount.
 fn later_groups<'a>(fields: &'a [Cow<'a, str>]) -> Option<&'a [Cow<'a, str>]> {
     let (first, rest) = fields.split_first()?;
-    let is_last = |text: &Cow<'_, str>| {
-        let text = if is_like_reference(text) { text.as_ref() } else { without_unit(text) };
-        let (units, decimals) = text.split_once('.').unwrap_or((text, "0"));
-        has_digits(units, 3..=3) && has_digits(decimals, 1..=usize::MAX)
-    };
     // Indian amounts have groups of two.
     let plain = rest.iter().take_while(|text| has_digits(text, 2..=3)).count();
-    let last = rest.iter().take(plain + 1).rposition(is_last)?;
+    let last = rest.iter().take(plain + 1).rposition(|text| is_last_group(text))?;
     has_digits(first.trim_start_matches(['-', '+']), 1..=3).then_some(&rest[..=last])
 }
 
@@ -101,10 +120,43 @@ fn keep_wider(known: &mut Option<Suspect>, row: &Row, shift: Option<usize>) {
     }
 }
 
+fn are_cents(text: &str) -> bool {
+    let (digits, rest) = split_digits(text);
+    (1..=2).contains(&digits.len()) && digits != "0" && is_unit(rest)
+}
+
+/// Whether the row reads like several entries that a pair of stray quotes has joined.
+fn has_several_entries(row: &Row, texts: &[Cow<'_, str>], column: usize) -> bool {
+    let Some(delimiter) = row.loose_delimiter.filter(|_| row.bytes.contains(&b'\n')).map(char::from) else {
+        return false;
+    };
+    let whole = texts.join(&delimiter.to_string());
+    let is_entry = |line: &&str| line.split(delimiter).nth(column).is_some_and(|text| is_figure(text.trim()));
+    let has_all_columns = |line: &&str| line.split(delimiter).count() == texts.len();
+    whole.lines().filter(has_all_columns).filter(is_entry).count() > 1
+}
+
 impl WidthSearch {
+    /// A program that writes `5.000` does not write `80.45` too, so the mark of the former may separate groups.
+    fn note_decimals(&mut self, row: &Row, amount: &str) {
+        let Some((units, decimals)) = amount.split_once(if row.has_decimal_comma { ',' } else { '.' }) else { return };
+        self.has_cents |= has_digits(decimals, 2..=2);
+        if has_digits(units, 1..=3) && !units.starts_with('0') && has_digits(decimals, 3..=3) && decimals.ends_with('0')
+        {
+            self.grouped.get_or_insert(row.position);
+        }
+    }
+
+    fn note_joined_entries(&mut self, row: &Row, texts: &[Cow<'_, str>], column: usize) {
+        if has_several_entries(row, texts, column) {
+            self.joined.get_or_insert(row.position);
+        }
+    }
+
     pub(crate) fn add_entry(&mut self, row: &Row, source: &RowSource) {
         let Some((column, _)) = source.span() else { return };
         let texts = texts_of(row);
+        self.note_joined_entries(row, &texts, column);
         self.columns_min = Some(self.columns_min.map_or(texts.len(), |least| least.min(texts.len())));
 
         let fields = texts.get(column..).filter(|_| may_be_cut(row, column)).unwrap_or_default();
@@ -122,11 +174,11 @@ impl WidthSearch {
         } else if decimals.is_none_or(|digits| digits.len() > 3) {
             self.has_second_figure |= texts.get(column + 1).is_some_and(|text| is_figure(text));
         }
-        if !row.has_decimal_comma
-            && matches!(fields, [units, cents, ..] if is_whole_number(units) && has_digits(cents, 2..=2))
+        if !row.has_decimal_comma && matches!(fields, [units, cents, ..] if is_whole_number(units) && are_cents(cents))
         {
             self.typed_comma.get_or_insert(row.position);
         }
+        self.note_decimals(row, texts.get(column).map_or("", |text| text.trim_start_matches(['-', '+'])));
         self.has_second_text |= texts.get(column + 1).is_some_and(|text| text.contains(char::is_alphabetic));
         let mut shifts = 1..texts.len().saturating_sub(column);
         keep_wider(&mut self.suspect, row, shifts.find(|shift| is_figure(&texts[column + shift])));
@@ -136,6 +188,7 @@ impl WidthSearch {
     pub(crate) fn add_unchosen(&mut self, row: &Row, source: &RowSource) {
         let Some((column, _)) = source.span().filter(|_| source.required_texts().next().is_some()) else { return };
         let texts = texts_of(row);
+        self.note_joined_entries(row, &texts, column);
         let is_chosen_after = |shift: usize| {
             source.required_texts().all(|(start, test)| {
                 // No delimiter can move the first column.
@@ -172,6 +225,13 @@ impl WidthSearch {
     }
 
     pub(crate) fn finish(&self, remarks: &mut RowRemarks) -> Result<(), ReadError> {
+        let grouped = self.grouped.filter(|_| self.has_cents);
+        for (remark, found) in [(RowRemark::PossiblyJoined, self.joined), (RowRemark::PossiblyGrouped, grouped)] {
+            if let Some(position) = found {
+                remarks.add(remark, position);
+                remarks.doubts_total = true;
+            }
+        }
         let is_wider = |row: &Suspect| self.columns_min.is_none_or(|least| row.columns >= least);
         let wider = self.suspect.filter(is_wider).map(|row| (row.position, ReadProblem::WiderEntry));
         // If all entries are split alike, none is wider.

@@ -174,7 +174,7 @@ impl Reading {
             )?,
             FileFormat::Records { length_bytes: Some(length_bytes) } => {
                 let mut table = records::FixedRecords::new(input, length_bytes, self.charset)?;
-                rows::read(&mut table, &self.wanted, &self.sources, RowChecks::None, remarks)?
+                rows::read(&mut table, &self.wanted, &self.sources, RowChecks::FixedRecords, remarks)?
             }
         };
         let mut values = BTreeMap::<String, String>::new();

@@ -67,8 +67,17 @@ impl LineCheck<'_> {
         if is_shifted || self.misses_mark() { Err(ReadProblem::ShiftedFields) } else { Ok(()) }
     }
 
-    fn would_count(&self, text: &str) -> bool {
-        let row = Row { bytes: text.as_bytes().to_vec(), ..Row::empty() };
+    /// Whether a record of a fixed length would count for a sum without its leading blanks, in ASCII or EBCDIC.
+    pub(crate) fn is_indented_record(&self) -> bool {
+        let blanks = self.row.bytes.iter().take_while(|byte| [0x20, 0x40].contains(*byte)).count();
+        (1..self.row.bytes.len()).contains(&blanks)
+            && self.source.span().is_some()
+            && self.source.required_texts().any(|(start, _)| start == 0)
+            && self.would_count([&self.row.bytes[blanks..], &self.row.bytes[..blanks]].concat())
+    }
+
+    fn would_count(&self, bytes: impl Into<Vec<u8>>) -> bool {
+        let row = Row { bytes: bytes.into(), ..Row::empty() };
         self.source.takes(self.rows, &row, false, false, self.wanted) == Ok(true)
             && (self.source.span().is_none() || self.source.has_amount(self.rows, &row, self.wanted))
     }
@@ -76,7 +85,7 @@ impl LineCheck<'_> {
     /// For each piece of this length behind the first, whether it would count as a record.
     fn further_pieces(&self, length: usize) -> Vec<bool> {
         let characters: Vec<char> = String::from_utf8_lossy(&self.row.bytes).chars().collect();
-        characters.chunks(length).skip(1).map(|part| self.would_count(&part.iter().collect::<String>())).collect()
+        characters.chunks(length).skip(1).map(|part| self.would_count(part.iter().collect::<String>())).collect()
     }
 
     /// Joining files leaves their byte order marks and end marks at the start of a line.

@@ -14,6 +14,7 @@ pub(crate) enum RowRemark {
     PossiblyJoined,
     PossiblyShifted,
     PossiblySplit,
+    PossiblyGrouped,
     PossibleOtherDelimiter,
     PossibleTitle,
     OtherCurrency,
@@ -67,6 +68,7 @@ impl RowRemarks {
                     "has more columns than the header or other entries, so its fields may be shifted"
                 }
                 RowRemark::PossiblySplit => "the amount and the next field were read as two numbers, but may be one",
+                RowRemark::PossiblyGrouped => "the amount was read with three decimals, but they may be thousands",
                 RowRemark::PossibleOtherDelimiter => "may be an entry with another delimiter, which would be missing",
                 RowRemark::PossibleTitle => "counted from here, with any titles",
                 RowRemark::OtherCurrency => "mentions another currency, and the sum converts no amounts",

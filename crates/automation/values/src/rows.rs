@@ -65,7 +65,7 @@ pub(crate) trait Rows {
 
 /// How a format finds the rows that would make a sum or a count wrong.
 pub(crate) enum RowChecks<'a> {
-    None,
+    FixedRecords,
     /// CSV in which no value searches for totals.
     Delimiters,
     Totals {
@@ -280,7 +280,7 @@ pub(crate) fn read(
         let mut record_lengths: Option<Vec<usize>> = None;
         let mut has_usual_length = false;
         match &mut checks {
-            RowChecks::None | RowChecks::Delimiters => {}
+            RowChecks::FixedRecords | RowChecks::Delimiters => {}
             RowChecks::Totals { totals, .. } => role = totals.classify(&row, !has_row),
             RowChecks::Lines => {
                 let length = characters_in(&row);
@@ -296,9 +296,12 @@ pub(crate) fn read(
             let failed = |problem| ReadError::Value { name: wanted.name.clone(), position: row.position, problem };
             let is_taken = source.takes(rows, &row, is_first, !has_row, wanted).map_err(failed)?;
             let is_checked = wanted.is_total() && !wanted.takes_all_rows;
+            let check = LineCheck { rows: &*rows, row: &row, wanted, source, has_usual_length };
             if let Some(lengths) = record_lengths.as_deref().filter(|_| is_checked) {
-                let check = LineCheck { rows: &*rows, row: &row, wanted, source, has_usual_length };
                 check.run(is_taken, lengths, remarks).map_err(failed)?;
+            } else if matches!(checks, RowChecks::FixedRecords) && is_checked && !is_taken && check.is_indented_record()
+            {
+                return Err(failed(ReadProblem::ShiftedFields));
             }
             let is_kept = is_taken && source.keeps(rows, &row, role, wanted).map_err(failed)?;
             if is_taken && !is_kept {

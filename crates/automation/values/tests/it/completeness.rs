@@ -78,14 +78,14 @@ fn an_unclear_row_of_csv_fails_the_file() {
 
 #[test]
 fn a_unit_or_a_hidden_type_does_not_hide_a_payment() {
-    for amount in ["5,250.00 EUR", "5,250.00€", "5,250.00-"] {
+    for amount in ["5,250.00 EUR", "5,250.00€", "5,250.00-", "5,250.00 Euro", "5,250 kr", "5,250.-", "5,000/-"] {
         let file = format!("a,b,c\nAcme,{amount}\nBolt,80.45,x");
         fails(CSV, "a=sum(b)", &file, "line 2");
     }
     for reference in ["101A", "100 MAIN"] {
         check(CSV, "", "a=sum(b)", format!("a,b,c\nAcme,250,{reference}\nBolt,80.45,x"), "330.45");
     }
-    for last in ["D,Dora;500", "\u{FEFF}D;Dora;500"] {
+    for last in ["D,Dora;500", "\u{FEFF}D;Dora;500", "\u{1a}D;Dora;500", "'D;Dora;500", "D Dora 500"] {
         fails(CSV, "a=sum(c[a=D])", &format!("a;b;c\nD;Acme;10\n{last}"), "line 3");
     }
 }
@@ -245,4 +245,28 @@ fn a_sum_across_currencies_in_csv_gets_a_remark() {
         let words = remarks.in_words().unwrap_or_default();
         assert_eq!(words.contains("another currency"), has_remark, "{values} in {file}");
     }
+}
+
+#[test]
+fn a_row_that_may_be_read_in_two_ways_needs_a_decision() {
+    for (rows, is_doubted) in [
+        ("Ann,10.50,\"x\nBob,5000,pipe 3\"", true),
+        ("Ann,10.50,\"first line\nsecond, last\"", false),
+        ("Ann,10.50,x\nBob,5.000,y", true),
+        ("Ann,10.125,x\nBob,5.000,y", false),
+        ("Ann,10.50,x\nBob,5000,5", true),
+        ("Ann,10.50,x\nBob,5000,75 EUR", true),
+    ] {
+        let mut remarks = RowRemarks::default();
+        let file = format!("a,b,c\n{rows}\n");
+        reading(CSV, "", "a=sum(b)").read_with_remarks(&mut file.as_bytes(), &mut remarks).unwrap();
+        assert_eq!(remarks.needs_decision(), is_doubted, "{rows}");
+    }
+}
+
+#[test]
+fn an_indented_record_of_a_fixed_length_fails_the_sum() {
+    let fixed = FileFormat::Records { length_bytes: Some(8) };
+    fails(fixed, "a=sum(2-5[1=6])", "60010abc 60500ab", "the value a");
+    check(fixed, "", "a=sum(2-5[1=6])", "60010abc        ", "10");
 }
