@@ -107,6 +107,11 @@ impl<'a> LenientRequest<'a> {
                 }
                 _ => staying.add(users),
             }
+            // SCIM 1.1 marks each leaver.
+            let is_leaver = |entry: &&LenientJson| {
+                entry.field("operation").as_str().is_some_and(|verb| verb.trim().eq_ignore_ascii_case("delete"))
+            };
+            staying.remove(entries.iter().filter(is_leaver).filter_map(member_name).filter_map(user));
         }
         staying.leavers()
     }

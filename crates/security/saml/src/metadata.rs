@@ -189,7 +189,7 @@ impl IdentityProvider {
         // Earlier versions stored documents without reading this attribute, so a faulty one only counts as expired.
         let end_ms =
             |end: &str| ["", "Z", "T00:00:00Z"].iter().find_map(|rest| in_ms(&format!("{}{rest}", end.trim())).ok());
-        let valid_until_ms = ends.map(|end| end_ms(end).unwrap_or(0)).min();
+        let valid_until_ms = ends.map(|end| end_ms(&end.replace("T24:00:00", "T23:59:59")).unwrap_or(0)).min();
         let last_ms = certificates.iter().map(|one| *one.valid_ms.end()).max().unwrap_or(0);
         let certified_until_ms = last_ms.min(valid_until_ms.unwrap_or(u64::MAX));
         require(

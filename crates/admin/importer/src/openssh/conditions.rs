@@ -56,10 +56,34 @@ fn check_name_service(files: &dyn HostFiles) -> Result<(), Obstacle> {
     Ok(())
 }
 
+/// Options on sshd's command line outrank its configuration, or name another one.
+fn check_start_options(files: &dyn HostFiles) -> Result<(), Obstacle> {
+    let mut paths = vec!["/etc/default/ssh".to_owned(), "/etc/sysconfig/sshd".to_owned()];
+    for unit in ["ssh.service", "sshd.service", "ssh@.service", "sshd@.service"] {
+        let unit = format!("/etc/systemd/system/{unit}");
+        let additions = host::list(files, &format!("{unit}.d"))?.into_iter().filter(|name| name.ends_with(".conf"));
+        paths.extend(additions.map(|name| format!("{unit}.d/{name}")));
+        paths.push(unit);
+    }
+    for path in paths {
+        // The link of an enabled unit leads to the system's own file, which a copy of /etc lacks.
+        let read = host::read(files, &path);
+        let text = if path.ends_with(".service") { read.ok().flatten() } else { read? }.unwrap_or_default();
+        let mut words =
+            text.lines().filter(|line| host::is_rule(line)).flat_map(|line| line.split([' ', '\t', '"', '\'', '=']));
+        if words.any(|word| word.starts_with("-o") || word.starts_with("-f")) {
+            return undecided(format!(
+                "{path} may start sshd with -o or -f: put these settings into the imported configuration, and remove them from a copy of that file"
+            ));
+        }
+    }
+    Ok(())
+}
+
 impl<'a> HostConditions<'a> {
     pub(super) fn read(files: &'a dyn HostFiles, config: &Config) -> Self {
         let mut doubts = super::server::doubts(config);
-        let checks = [check_nologin(files), check_name_service(files)];
+        let checks = [check_nologin(files), check_name_service(files), check_start_options(files)];
         doubts.extend(checks.into_iter().filter_map(Result::err).map(|obstacle| obstacle.to_string()));
         let pam = config.is_on("usepam").then(|| PamStacks::read(files, "sshd"));
         Self {

@@ -28,8 +28,8 @@ const ADVICE: [(&str, &str); 7] = [
     ("pubkeyauthoptions", "the demands on security keys are not imported"),
     (ALGORITHMS, "the choice of algorithms is not imported: compare it with `flotilla manual reference/sftp-and-ftps`"),
 ];
-const NOT_READ: &str = "Before you apply the file, check what the import cannot see: who can reach sshd's port, options on its \
-    command line, temporary lock-outs, start-up files of shells, SELinux, access lists of NFS, mounts that a copy's fstab lacks, immutable files, the modes of \
+const NOT_READ: &str = "Before you apply the file, check what the import cannot see: who can reach sshd's port, options of a \
+    start by hand, temporary lock-outs, start-up files of shells, SELinux, access lists of NFS, mounts that a copy's fstab lacks, immutable files, the modes of \
     future files, and users of LDAP, NIS or SSSD.";
 const PARAMIKO: &str = "Partners whose programs use paramiko with several keys, or with a key and a password, must change one \
     setting before the move: see `flotilla manual reference/sftp-and-ftps`.";

@@ -135,6 +135,9 @@ async fn no_fault_in_a_request_keeps_a_leaver_in() {
         assert_eq!(company.call("PATCH", path, json!({"Operations": operations})).await.0, status, "{operations}");
         assert_eq!(company.partners(), ["bob"], "{operations}");
     }
+    company.patch(&group, json!([{"op": "add", "path": "members", "value": both}])).await;
+    company.call("PATCH", &group, json!({"members": [{"value": id, "operation": "delete"}]})).await;
+    assert_eq!(company.partners(), ["bob"]);
     assert_eq!(company.call("PUT", &group, json!({"displayName": 7, "members": [both[0]]})).await.0, 400);
     assert!(company.partners().is_empty(), "the last member has left, and nobody has joined");
 }

@@ -268,6 +268,8 @@ fn metadata_counts_only_until_its_own_end() {
     assert_eq!(IdentityProvider::parse(&provider.short_metadata()).unwrap(), provider);
     assert_eq!([end_ms, end_ms + 1].map(|now_ms| provider.clone().keep_current_keys(now_ms).is_ok()), [true, false]);
     assert!(provider.date_warning(end_ms + 1).unwrap().starts_with("the metadata expired at"));
+    let until_midnight = metadata.replace("entityID=", "validUntil=\"2999-12-31T24:00:00Z\" entityID=");
+    assert!(IdentityProvider::parse(&until_midnight).unwrap().keep_current_keys(end_ms).is_ok());
     for end in [" 2020-01-01T00:00:00Z ", "2020-01-01", "tomorrow"] {
         let dated = metadata.replace("entityID=", &format!("validUntil=\"{end}\" entityID="));
         assert!(IdentityProvider::parse(&dated).unwrap().keep_current_keys(end_ms).is_err(), "{end}");

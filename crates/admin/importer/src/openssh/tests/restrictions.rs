@@ -29,6 +29,8 @@ fn links_are_followed_within_the_host() {
 fn unknown_conditions_disable_the_account() {
     for (path, text, reason) in [
         ("/etc/nologin", "", "/etc/nologin"),
+        ("/etc/default/ssh", "SSHD_OPTS=\"-o DenyUsers=ann\"", "with -o or -f"),
+        ("/etc/systemd/system/ssh.service.d/a.conf", "ExecStart=/usr/sbin/sshd -D -f /other", "with -o or -f"),
         ("/etc/hosts.deny", "sshd: .example.org\n", "rule 1 of /etc/hosts.deny"),
         ("/etc/hosts.deny", "->hosts.deny", "more than 40 links"),
         ("/etc/hosts.allow", "ALL: ALL: aclexec /bin/check\n", "hosts.allow"),
