@@ -10,6 +10,7 @@ use super::list::{ListedRow, ReceiverList};
 use super::proof;
 use super::row_status::RefusalSearch;
 
+const CHECKSUM_OF_NOTHING: &str = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 const UNNAMED_GENERATION: &str = "the number of this generation is not on record, so the list may have it under another name: compare by id or checksum";
 
 /// The output of `--json`.
@@ -136,8 +137,11 @@ fn findings<'a>(files: &'a [DeliveredFile], list: &'a ReceiverList<'a>) -> Vec<L
     let mut findings = Vec::new();
     for (entry, files) in by_entry {
         let rows = list.entries.get(&entry).map(Vec::as_slice).unwrap_or_default();
-        let is_refused = || rows.iter().any(|row| refusals.finds_in(row));
-        let kind = ListFindingKind::of(&entry, &files, rows.len());
+        let has_contents = files.iter().all(|file| file.sha256 != CHECKSUM_OF_NOTHING);
+        let is_refused = || rows.iter().any(|row| refusals.finds_in(row) || (has_contents && refusals.is_empty(row)));
+        let is_repeated = || rows.iter().any(|row| refusals.is_repeated(row));
+        let kind = ListFindingKind::of(&entry, &files, rows.len())
+            .or_else(|| is_repeated().then_some(ListFindingKind::CountsDiffer));
         let Some(mut kind) = kind.or_else(|| is_refused().then_some(ListFindingKind::RefusedByReceiver)) else {
             continue;
         };

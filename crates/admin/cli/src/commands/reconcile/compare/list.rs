@@ -48,6 +48,7 @@ pub(super) fn rows(bytes: &[u8]) -> Result<Vec<ListedRow>> {
         Err(TextError::CodePage { .. }) => text::decode(encoding_rs::WINDOWS_1252.decode(bytes).0.as_bytes())?,
         decoded => decoded?,
     };
+    let text = without_decoration(&text);
     let separator = separator(&text);
     ensure!(
         text.lines().count() <= LINES_MAX && text.bytes().filter(|byte| *byte == separator).count() <= CELLS_MAX,
@@ -64,6 +65,25 @@ pub(super) fn rows(bytes: &[u8]) -> Result<Vec<ListedRow>> {
     }
     ensure!(!rows.is_empty(), "the list is empty: if the receiver has got nothing, give it only the header \"name\"");
     Ok(rows)
+}
+
+/// Removes the end mark of DOS, and the rules and the count that a database prints. Lines keep their numbers.
+fn without_decoration(text: &str) -> String {
+    let mut plain = String::new();
+    for line in text.trim_end_matches(['\u{1a}', '\r', '\n']).split_inclusive('\n') {
+        let bare = line.trim();
+        let is_rule = bare.contains("---") && bare.bytes().all(|byte| b"-+| ".contains(&byte));
+        let count = bare.strip_prefix('(').and_then(|rest| rest.strip_suffix(" rows)").or(rest.strip_suffix(" row)")));
+        // The form of BSD's `sha256`.
+        if let Some((name, checksum)) = bare.strip_prefix("SHA256 (").and_then(|rest| rest.rsplit_once(") = ")) {
+            plain += &format!("{checksum}\t{name}\n");
+        } else if is_rule || count.is_some_and(|digits| digits.parse::<u64>().is_ok()) {
+            plain.push('\n');
+        } else {
+            plain += line;
+        }
+    }
+    plain
 }
 
 /// The last lines decide, because a title can have any punctuation. The comma comes last, because amounts can have one.

@@ -20,6 +20,12 @@ const CONFIRMATIONS: &str = "ok yes true ack received accepted arrived complete 
 const UNITS: &str = "am pm at on utc gmt cet cest est edt uhr mon tue wed thu fri sat sun jan feb mar apr may jun jul aug \
                      sep oct nov dec january february march april june july august september october november december \
                      b bytes kb mb gb kib mib gib eur usd gbp chf";
+/// Each of these denies an arrival if it stands alone in a column of statuses.
+const SHORT_DENIALS: &str = "no n duplicate duplikat doublon";
+/// A zero under one of these headings means that nothing has arrived.
+const MEASURES: &str = "size bytes length count times copies größe anzahl taille";
+/// The headings of a column that counts arrivals.
+const ARRIVAL_COUNTS: &str = "times copies arrivals deliveries";
 /// In a column with one of these words in its heading, numbers are codes.
 const STATUS_HEADINGS: &str = "status state result outcome code rc error reason ergebnis fehler statut état résultat";
 
@@ -91,6 +97,8 @@ pub(super) struct RefusalSearch {
     confirming: BTreeSet<usize>,
     /// The columns with a heading such as `Rejected`.
     refusing: BTreeSet<usize>,
+    measuring: BTreeSet<usize>,
+    counting: BTreeSet<usize>,
 }
 
 impl RefusalSearch {
@@ -108,7 +116,25 @@ impl RefusalSearch {
 
         let mut confirming = headed(&[CONFIRMATIONS, "status state result outcome ergebnis statut"]);
         confirming.extend(confirmations.map(|(index, _)| index));
-        Self { compared: list.column.index, confirming, refusing: headed(&[REFUSALS]) }
+        let with_word = |wanted: &str| -> BTreeSet<usize> {
+            let headings = list.left_out.iter().flat_map(|row| words_by_column(row));
+            headings.filter(|(_, word)| has(wanted, word)).map(|(index, _)| index).collect()
+        };
+        let refusing = headed(&[REFUSALS]);
+        let measuring =
+            &(&with_word(MEASURES) - &with_word(DENIALS)) - &with_word("duplicate duplicates retry retries");
+        let counting = &with_word(ARRIVAL_COUNTS) & &measuring;
+        Self { compared: list.column.index, confirming, refusing, measuring, counting }
+    }
+
+    /// Whether the row gives a size or a count of zero.
+    pub(super) fn is_empty(&self, row: &ListedRow) -> bool {
+        self.measuring.iter().any(|index| row.cell(*index) == "0")
+    }
+
+    /// Whether the row says that it stands for several arrivals.
+    pub(super) fn is_repeated(&self, row: &ListedRow) -> bool {
+        self.counting.iter().any(|index| row.cell(*index).parse::<u64>().is_ok_and(|times| times > 1))
     }
 
     /// The name of a file, such as `failed-payments.xml`, does not count.
@@ -133,9 +159,10 @@ impl RefusalSearch {
         match words[..] {
             [] => false,
             [only] if self.refusing.contains(&column) && has(ASSENTS, only) => true,
+            [only] if self.confirming.contains(&column) && has(SHORT_DENIALS, only) => true,
             [not, second, ..] if has("not never nicht non", not) && has(CONFIRMATIONS, second) => true,
             [first, ..] if self.confirming.contains(&column) => {
-                let denies = has(DENIALS, first) && !is_zero(0) && (first != "no" || words.len() == 1);
+                let denies = has(DENIALS, first) && !is_zero(0) && first != "no";
                 denies || (0..words.len()).any(refuses)
             }
             _ => refuses(0),

@@ -244,3 +244,20 @@ fn a_delivered_file_that_the_list_calls_rejected_is_a_difference() {
         assert_eq!(result["verdict"] == "equal", !is_refused);
     }
 }
+
+#[test]
+fn other_columns_can_deny_or_count_an_arrival() {
+    let files = [file(1, "a.xml", "1"), file(2, "b.xml", "2")];
+    for (list, expected) in [
+        ("File;Times received\na.xml;1\nb.xml;2", Some("counts-differ")),
+        ("File;Count\na.xml;7\nb.xml;0", Some("refused-by-receiver")),
+        ("File;Size\na.xml;70\nb.xml;0", Some("refused-by-receiver")),
+        ("File;Status\na.xml;OK\nb.xml;duplicate", Some("refused-by-receiver")),
+        ("File;Status\na.xml;Y\nb.xml;N", Some("refused-by-receiver")),
+        ("File;Count;Error count\na.xml;7;0\nb.xml;2;0\n\u{1a}", None),
+        (" file  | n\n-------+---\n a.xml | 1\n b.xml | 1\n(2 rows)\n", None),
+        (&format!("SHA256 (a.xml) = {}\nSHA256 (b.xml) = {}\n", checksum(1), checksum(2)), None),
+    ] {
+        assert_eq!(kinds(&compare(&files, list).unwrap()), Vec::from_iter(expected), "{list}");
+    }
+}

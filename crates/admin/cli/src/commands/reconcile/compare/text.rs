@@ -49,6 +49,7 @@ pub(super) fn of_comparison(comparison: &ListComparison<'_>) -> String {
     }
     if comparison.verdict == ListVerdict::Equal {
         lines.push("\nequal: both sides have the same files".to_owned());
+        lines.push(format!("Only column {column} was compared; any others were searched for refusals."));
     }
     lines.join("\n")
 }
