@@ -1,6 +1,8 @@
 //! Finds `fetch` steps that get in each other's way at a site, because one removes files or a marker that the other needs, or both
 //! bring the same file into one account.
 
+use std::collections::{BTreeSet, VecDeque};
+
 use flotilla_model::{AccountName, ActionKind, State, Step, routes};
 
 use crate::hazards::is_paused;
@@ -75,12 +77,11 @@ fn stores_like(outer: &FetchStep, inner: &FetchStep) -> bool {
         .is_some_and(|rest| format!("{}/{}", into(outer), rest.trim_matches('/')).trim_matches('/') == into(inner))
 }
 
-/// Steps with equal folders and depths know of each other's files, and a removed file cannot come again.
+/// Steps with equal folders and depths know of each other's files. Other steps that both remove a file can each download it first.
 fn both_get_copy(one: &FetchStep, other: &FetchStep) -> bool {
     list_one_folder(one, other)
         && (folder_of(one), one.recursive) != (folder_of(other), other.recursive)
-        && !(removes(one) && removes(other))
-        && !(stores_like(one, other) || stores_like(other, one))
+        && ((removes(one) && removes(other)) || !(stores_like(one, other) || stores_like(other, one)))
         && (takes_files_of(one, other) || takes_files_of(other, one) || share_names(one, other))
 }
 
@@ -90,29 +91,54 @@ fn have_other_marks(own: &str, theirs: &str) -> bool {
     mark(own).zip(mark(theirs)).is_some_and(|(own, theirs)| !own.contains(&theirs) && !theirs.contains(&own))
 }
 
-/// Whether an ordinary name can match both patterns, as `pay1.csv` matches `pay*` and `*.csv`.
-fn can_meet(own: &str, theirs: &str) -> bool {
-    let ends = |pattern: &str| {
-        let (start, _) = pattern.split_once('*').filter(|_| !differs_by_account(pattern))?;
-        Some((start.to_lowercase(), pattern.rsplit_once('*')?.1.to_lowercase()))
-    };
-    ends(own).zip(ends(theirs)).is_some_and(|(own, theirs)| {
-        (own.0.starts_with(&theirs.0) || theirs.0.starts_with(&own.0))
-            && (own.1.ends_with(&theirs.1) || theirs.1.ends_with(&own.1))
-    }) && !have_other_marks(own, theirs)
+/// A shortest name that matches both patterns, as `pay.csv` matches `pay*` and `*.csv`.
+fn common_name(own: &str, theirs: &str) -> Option<String> {
+    if differs_by_account(own) || differs_by_account(theirs) || have_other_marks(own, theirs) {
+        return None;
+    }
+    let left: Vec<_> = own.to_lowercase().chars().collect();
+    let right: Vec<_> = theirs.to_lowercase().chars().collect();
+    let mut seen = BTreeSet::new();
+    let mut open = VecDeque::from([(0, 0, String::new())]);
+    while let Some((at_left, at_right, name)) = open.pop_front() {
+        if !seen.insert((at_left, at_right)) {
+            continue;
+        }
+        let mut go = |left_step: usize, right_step: usize, letter: Option<char>| {
+            open.push_back((at_left + left_step, at_right + right_step, name.chars().chain(letter).collect()));
+        };
+        match (left.get(at_left).copied(), right.get(at_right).copied()) {
+            (None, None) => return Some(name.replace('?', "x")),
+            (Some('*'), Some('*')) => [(1, 0), (0, 1)].into_iter().for_each(|(one, other)| go(one, other, None)),
+            (Some('*'), letter) => {
+                go(1, 0, None);
+                letter.into_iter().for_each(|letter| go(0, 1, Some(letter)));
+            }
+            (letter, Some('*')) => {
+                go(0, 1, None);
+                letter.into_iter().for_each(|letter| go(1, 0, Some(letter)));
+            }
+            (Some('?'), Some(letter)) | (Some(letter), Some('?')) => go(1, 1, Some(letter)),
+            (Some(one), Some(other)) if one == other => go(1, 1, Some(one)),
+            _ => {}
+        }
+    }
+    None
 }
 
-/// Whether a file can match the names of both steps. An `exclude` may separate them.
+/// Whether a file can match the names of both steps, and the `exclude` of neither.
 fn share_names(one: &FetchStep, other: &FetchStep) -> bool {
-    one.exclude.is_empty()
-        && other.exclude.is_empty()
-        && one.names.iter().any(|own| other.names.iter().any(|theirs| can_meet(own, theirs)))
+    let is_excluded = |name: &str| one.exclude.iter().chain(&other.exclude).any(|pattern| includes(pattern, name));
+    let mut common =
+        one.names.iter().flat_map(|own| other.names.iter().filter_map(move |theirs| common_name(own, theirs)));
+    common.any(|name| !is_excluded(&name))
 }
 
 /// Whether files of both steps can have the same name before their extensions.
 fn share_stems(one: &FetchStep, other: &FetchStep) -> bool {
     let stem = |pattern: &str| pattern.rsplit_once('.').map_or(pattern, |(stem, _)| stem).to_owned();
-    let overlap = |own: &str, theirs: &str| includes(own, theirs) || includes(theirs, own) || can_meet(own, theirs);
+    let overlap =
+        |own: &str, theirs: &str| includes(own, theirs) || includes(theirs, own) || common_name(own, theirs).is_some();
     one.names.is_empty()
         || other.names.is_empty()
         || one.names.iter().any(|own| other.names.iter().any(|theirs| overlap(&stem(own), &stem(theirs))))
@@ -275,6 +301,10 @@ mod tests {
             ("folder=out", 0..1, false),
             ("folder=out names=*.csv", 1..2, false),
             ("folder=out names=pay*", 1..2, true),
+            ("folder=out names=pay* exclude=*.tmp", 1..2, true),
+            ("folder=out names=pay* exclude=*.xml", 1..2, false),
+            ("folder=out names=pay.???", 1..2, true),
+            ("folder=out names=pay.??", 1..2, false),
             ("folder=out names=*.csv marker={stem}.xml", 1..2, true),
             ("folder=out exclude=*.xml", 1..2, false),
             ("folder=other deletes", 1..2, false),
@@ -323,6 +353,13 @@ mod tests {
             let state = fetching(&["folder=out recursive names=*.xml", second]);
             assert_eq!(rival_fetch_warning(&state, &scheduled(second), &[account(0)]).is_some(), warns, "{second}");
         }
+    }
+
+    #[test]
+    fn steps_that_remove_the_same_files_at_different_depths_get_a_warning() {
+        let second = "folder=out recursive deletes";
+        let state = fetching(&["folder=out deletes", second]);
+        assert!(rival_fetch_warning(&state, &scheduled(second), &[account(0)]).is_some());
     }
 
     #[test]

@@ -248,7 +248,7 @@ impl crate::State {
     }
 }
 
-fn digest_of(text: &str) -> Sha256 {
+pub(crate) fn digest_of(text: &str) -> Sha256 {
     let digest = ring::digest::digest(&ring::digest::SHA256, text.as_bytes());
     Sha256(digest.as_ref().first_chunk().copied().unwrap_or_default())
 }

@@ -232,7 +232,7 @@ impl Objection {
                 passage.substitutes_in_words(held, *file)
             ),
             Self::OldFetch => format!(
-                "{path} may be the file that was last fetched under its name, with only a new time or new metadata: \
+                "{path} may be a file that was fetched before under its name, with only a new time, place or metadata: \
                  release it if the partner has sent a new file"
             ),
             Self::UncertainDownload => {

@@ -21,15 +21,36 @@ const ROWS_FOR_LONG_MEMORY_MAX: usize = 200_000;
 /// Longer than any path on a site.
 const DOWNLOAD_PATH_BYTES_MAX: usize = 2048;
 
+/// The source of the rows that know a fetched file by its account, name, contents and time, wherever it lay.
+const RECENT_FILES: Sha256 = Sha256([0xfe; 32]);
+
+/// Protocols differ in the precision of a time, so only its seconds count.
+fn recent_key(state: &State, file: &FileStored, modified_ms: u64) -> Sha256 {
+    let incarnation = state.partners.accounts().get(&file.account).map_or(0, crate::Account::incarnation);
+    let FileStored { account, path, sha256, .. } = file;
+    crate::gate::digest_of(&format!("{account} {incarnation} {sha256} {} {}", modified_ms / 1000, path.file_name()))
+}
+
 impl Runs {
+    /// Remembers a file, and returns whether it was fetched before.
+    fn note_recent_file(&mut self, key: Sha256, now_ms: u64) -> bool {
+        let row =
+            FetchedFile { version: key, blob: BlobId(0), fate: RemoteFate::Deleted, since_ms: now_ms, checksum: None };
+        let is_known =
+            self.fetched.get(&(RECENT_FILES, key)).is_some_and(|row| now_ms < row.since_ms + DELETED_ROW_AGE_MS);
+        self.fetched.insert((RECENT_FILES, key), row);
+        self.forget_deleted_files((RECENT_FILES, key), now_ms, true);
+        is_known
+    }
+
     /// A folder that is named after a date is never listed again, so listings cannot remove its rows. Keys are hashes, so any hash is a
     /// random starting point for this search.
-    fn forget_deleted_files(&mut self, place: Sha256, now_ms: u64, has_long_memory: bool) {
+    fn forget_deleted_files(&mut self, start: (Sha256, Sha256), now_ms: u64, has_long_memory: bool) {
         let is_sparing = has_long_memory && self.fetched.len() <= ROWS_FOR_LONG_MEMORY_MAX;
         let is_old = |row: &FetchedFile| {
             if is_sparing { row.since_ms + DELETED_ROW_AGE_MS <= now_ms } else { row.is_long_gone(now_ms) }
         };
-        let rows = self.fetched.range((place, place)..).chain(self.fetched.range(..(place, place))).take(EXAMINED_ROWS);
+        let rows = self.fetched.range(start..).chain(self.fetched.range(..start)).take(EXAMINED_ROWS);
         let old = rows.filter(|(_, row)| row.fate == RemoteFate::Deleted && is_old(row));
         for key in old.map(|(key, _)| *key).collect::<Vec<_>>() {
             self.fetched.remove(&key);
@@ -95,6 +116,10 @@ pub(super) fn store_fetched(
     file: &EncodedCommand,
 ) -> Result<(), Rejection> {
     let Some((mut command, None)) = file.decode_file() else { return Err(Rejection::NestedCommand) };
+    let is_compared = command.length > 0
+        && state.holds_repeated_fetches(event)
+        && state.formats().has(crate::Feature::OutsideServers);
+    let recent = modified_ms.filter(|_| is_compared).map(|at_ms| recent_key(state, &command, at_ms));
     let FileStored { account, path, blob, sha256, length, .. } = &mut command;
     // The file is only certain to be new if the attempt that saw it started after the deletion.
     let is_sent_again = |row: &FetchedFile| {
@@ -109,7 +134,7 @@ pub(super) fn store_fetched(
     let is_held_repetition =
         earlier.is_some_and(|row| row.is_repeated_by(*sha256, *length)) && state.holds_repeated_fetches(event);
     let has_long_memory = state.formats().has(crate::Feature::OutsideServers);
-    state.runs.forget_deleted_files(version, state.header.clock_ms, has_long_memory);
+    state.runs.forget_deleted_files((version, version), state.header.clock_ms, has_long_memory);
     let checksum = legacy::has_gate(state).then_some(*sha256);
     let since_ms = state.header.clock_ms;
     state.runs.fetched.insert(key, FetchedFile { version, blob: *blob, fate: RemoteFate::Present, since_ms, checksum });
@@ -134,7 +159,8 @@ pub(super) fn store_fetched(
     let stored = files::record_file(state, &command, target.modified_at(modified_ms));
     if let Outcome::FileStored { transfer, .. } = stored {
         let is_marked = state.runs.take_mark(FetchedFile::UNCERTAIN_DOWNLOADS, command.sha256);
-        if may_repeat || (is_held_repetition && !is_marked) {
+        let is_recent = recent.is_some_and(|key| state.runs.note_recent_file(key, since_ms));
+        if may_repeat || ((is_held_repetition || is_recent) && !is_marked) {
             crate::gate::note_old_fetch(&mut state.gate, transfer, command.blob);
         }
         if is_marked {

@@ -16,6 +16,9 @@ use super::one_file::{After, Downloaded};
 /// The value of a mark that only has to exist.
 pub(super) const SET: Sha256 = Sha256([0; 32]);
 
+/// The largest error of a site's clock that comparisons of times allow for.
+pub(super) const CLOCK_DIFFERENCE_MS_MAX: u64 = 3_600_000;
+
 pub(super) fn archive_mark(folder: &str) -> Sha256 {
     hash(&format!("archive {}", folder.to_lowercase()))
 }
@@ -55,7 +58,6 @@ pub(super) enum CopySign {
 /// A bin may give a file the time of its deletion, as Samba's does with `recycle:touch_mtime`. A partner may as well fill several
 /// folders with equal files, so only a cluster that asks allows for a wrong clock.
 fn sign_of_time(modified_ms: Option<u64>, left_ms: u64, fate: RemoteFate, asks: bool) -> Option<CopySign> {
-    const CLOCK_DIFFERENCE_MS_MAX: u64 = 3_600_000;
     const DELETION_MS_MAX: u64 = 10_000;
     let is_of_deletion =
         fate == RemoteFate::Deleted && modified_ms.is_some_and(|at_ms| at_ms.abs_diff(left_ms) <= DELETION_MS_MAX);

@@ -9,6 +9,7 @@ use flotilla_sites::RemoteFile;
 
 use super::super::StepFailure;
 use super::Fetching;
+use super::copies::CLOCK_DIFFERENCE_MS_MAX;
 use super::known::{folder_source, hash, listed_version, version_of};
 use super::one_file::{After, Downloaded};
 use super::other_steps::FetchPlace;
@@ -21,6 +22,8 @@ pub(super) struct FormerAddresses {
     of_files: Sha256,
     /// The source of the marks of the step's earlier sources, unless placeholders have led to another folder since its last change.
     of_predecessors: Option<Sha256>,
+    /// The time of the step's first run with its present site and folder.
+    changed_ms: u64,
     /// The files that were left at a former address, with their sources. The keys come from [`search_key`].
     by_checksum: BTreeMap<Sha256, Vec<(Sha256, NamedRow)>>,
 }
@@ -145,6 +148,7 @@ impl Fetching<'_> {
             self.former_addresses.get_or_init(|| FormerAddresses {
                 of_files: hash(&format!("files of {step}")),
                 of_predecessors,
+                changed_ms,
                 by_checksum,
             });
         }
@@ -217,14 +221,18 @@ impl Fetching<'_> {
         })
     }
 
-    /// Whether a former address had a file with this name and these contents. A copy to a new server may have lost its time.
+    /// Whether a former address had these contents. A copy to a new server may have lost its time, so it is recognised by its name, or
+    /// because it is older than the change of the step.
     pub(super) fn has_former_namesake(&self, download: &Downloaded<'_>) -> bool {
         let path = &download.file.path;
         let former = self.former_addresses.get().filter(|_| download.stored.length > 0);
         let rows = former.and_then(|former| former.by_checksum.get(&download.stored.sha256));
+        let predates_change = former
+            .zip(download.file.modified_ms)
+            .is_some_and(|(former, at_ms)| at_ms <= former.changed_ms + CLOCK_DIFFERENCE_MS_MAX);
         rows.into_iter().flatten().filter(|(source, _)| *source != self.known.sources.own).any(|(source, (name, _))| {
             let former_path = format!("{}/{}", folder_of(&self.run.state(), *source), self.below(path));
-            tails_of(path).chain([former_path.trim_start_matches('/')]).any(|one| hash(one) == *name)
+            predates_change || tails_of(path).chain([former_path.trim_start_matches('/')]).any(|one| hash(one) == *name)
         })
     }
 

@@ -72,3 +72,20 @@ fn a_download_that_the_step_has_marked_is_held() {
     assert!(!deliver(&mut state, id) && reason(&state, id).contains("earlier download"));
     assert!(release(&mut state, id, 1) && deliver(&mut state, id));
 }
+
+#[test]
+fn a_file_with_a_known_name_contents_and_time_is_held_wherever_it_lies() {
+    for (when_in_doubt, second_ms, is_held) in [("ask", 5400, true), ("ask", 6000, false), ("deliver", 5000, false)] {
+        let mut state = super::continuations::cluster_that(when_in_doubt, vec![action(ActionKind::Fetch)]);
+        let run = arrives(&mut state, "start", 1);
+        apply(&mut state, [route("b", "file.received", vec![send()])]);
+        // Blobs 2 and 258 have the same checksum.
+        for (place, blob, at_ms, is_held) in [(1, 2, 5000, false), (2, 258, second_ms, is_held)] {
+            let RunChange::Fetched { name, version, file, .. } = fetched(1, blob) else { unreachable!() };
+            let source = Sha256([place; 32]);
+            change(&mut state, run, RunChange::Fetched { source, name, version, modified_ms: Some(at_ms), file });
+            let id = claimed(&mut state, 1, 1)[0];
+            assert_eq!(deliver(&mut state, id), !is_held, "{when_in_doubt} {at_ms}");
+        }
+    }
+}
