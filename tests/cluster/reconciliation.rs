@@ -38,14 +38,17 @@ async fn staff_schedules_and_partners_get_signed_reports_of_the_same_files() -> 
         scene.cluster.client().get(url).basic_auth("ledger", Some(PASSWORD)).send().await?.json().await?;
     assert_eq!(refusal["code"], "bad-query");
 
-    let mut add = vec!["schedule", "add", "ledger", "close", "--cron", "0 0 1 1 *"];
+    scene.run("account add controlling --logins-only").await?;
+    let login = ["account", "login", "add", "controlling", "clerk", "--kind", "program", "--password-stdin"];
+    scene.cluster.command_with_input(0, &login, &format!("{PASSWORD}\n")).await?;
+    let mut add = vec!["schedule", "add", "controlling", "close", "--cron", "0 0 1 1 *"];
     for step in ["reconcile format=signed audience=operators", "rename name=day.p7m", "afterwards results=keep"] {
         add.extend(["--step", step]);
     }
     scene.cluster.command(0, &add).await?;
-    scene.cluster.command(0, &["schedule", "run", "ledger", "close"]).await?;
+    scene.cluster.command(0, &["schedule", "run", "controlling", "close"]).await?;
     let signed = wait_until("the schedule has written its report", DEADLINE, async || {
-        let (status, contents) = scene.get(0, "ledger", "day.p7m").await?;
+        let (status, contents) = scene.get(0, "clerk", "day.p7m").await?;
         Ok(status.is_success().then_some(contents))
     })
     .await?;
@@ -62,7 +65,7 @@ async fn staff_schedules_and_partners_get_signed_reports_of_the_same_files() -> 
 #[tokio::test]
 async fn the_evening_mail_has_the_verdict_and_the_report_and_reaches_no_partner() -> Result<()> {
     let (scene, smtp) = tokio::try_join!(Scene::start(1), SmtpServer::start())?;
-    scene.partner("ledger", &[]).await?;
+    scene.run("account add ledger --logins-only").await?;
     scene.partner("bob", &["hold reason=review"]).await?;
     scene.upload(0, "bob", "wages.csv", b"held".to_vec()).await?;
     let relay = format!("integration set mail relay --server {} from=files@example.org without_tls", smtp.plain_url);

@@ -41,8 +41,8 @@ async fn a_payment_is_accepted_if_its_owner_deletes_it_directly_after_a_download
     scene.partner("member", &[]).await?;
     scene.run("group set payers --share pay=alice/in=all").await?;
     scene.run("account set member --group payers").await?;
-    let leftovers = "--step 'select folder=in older_than=30d' --step 'publish account=member folder=back'";
-    scene.run(&format!("schedule set alice leftovers --every 1h {leftovers} --step afterwards")).await?;
+    let leftovers = "--step 'select folder=in older_than=12h' --step 'publish account=member folder=back'";
+    scene.run(&format!("schedule set alice leftovers --every 1h {leftovers} --step delete")).await?;
     let when = "--step 'when names=*.xml'";
     scene.run(&format!("route add member --name payments {when} --step 'guard same=contents'")).await?;
     let answer = "--step 'answer format=csv name=status.csv lines={outcome}'";

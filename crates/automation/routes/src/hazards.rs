@@ -1,9 +1,10 @@
 //! Valid routes that can double, lose or misdeliver a file without any failure. A cluster that asks when in doubt refuses them.
 
-use flotilla_model::{AccountName, Route, State, Step};
+use flotilla_model::{AccountName, FilePath, Route, State, Step};
 
 use crate::{
-    MoveStep, OrderError, RenameStep, SelectStep, StepChange, StepEffects, colliding_partners, replaces_across_partners,
+    MoveStep, NextFiles, OrderError, RenameStep, SelectStep, StepChange, StepEffects, colliding_partners,
+    replaces_across_partners,
 };
 
 /// The accounts that use a route.
@@ -53,6 +54,13 @@ fn delivers(steps: &[Step]) -> bool {
     steps.iter().take_while(|step| **step != Step::OnFailure).any(Step::passes_file_on)
 }
 
+/// Whether the steps make copies or results that a schedule or a partner can take.
+fn leaves_new_files(steps: &[Step]) -> bool {
+    let mut normal = steps.iter().take_while(|step| **step != Step::OnFailure);
+    let makes_files = |step: &Step| step.kind() == "copy" || StepEffects::of(step).next == NextFiles::Results;
+    normal.any(makes_files) && !steps.iter().any(|step| step.is_afterwards() || step.kind() == "delete")
+}
+
 fn selections(steps: &[Step]) -> impl Iterator<Item = (usize, SelectStep)> {
     let selecting = steps.iter().enumerate().filter(|(_, step)| step.kind() == "select");
     selecting.filter_map(|(position, step)| match StepChange::of(step)? {
@@ -73,14 +81,16 @@ fn repeated_delivery(steps: &[Step]) -> Option<OrderError> {
     let mut unconfirmed = steps.to_vec();
     selections(steps).filter(|(_, select)| select.repeats).for_each(|(at, _)| unconfirmed[at] = Step::CHECKSUM);
     let repeats = |steps: Vec<Step>| {
-        delivers(steps.get(position..).unwrap_or_default())
+        let later = steps.get(position..).unwrap_or_default();
+        (delivers(later) || leaves_new_files(later))
             && crate::schedule::leaves_selection(&Route { steps, ..Route::default() })
     };
-    let stays_in_reach =
-        selections(steps).any(|(at, select)| !select.repeats && moves_within_reach(&select, &steps[at + 1..]));
+    let stays_in_reach = selections(steps)
+        .filter(|(_, select)| !select.repeats)
+        .any(|(at, select)| moves_within_reach(&select, &steps[at + 1..]) || selects_own_results(&select, steps, at));
     let mut courses = crate::reading::with_unmet_conditions(&unconfirmed).into_iter().chain([unconfirmed]);
-    let message = "no step takes the selected files out of the reach of select, so each run would deliver them again: \
-                   move or delete the originals, or set repeats on select";
+    let message = "no step takes the selected files or their results out of the reach of select, so each run would deliver them again: \
+                   move or delete them, or set repeats on select";
     (!is_paused(steps) && !guards_selections(steps, position) && (courses.any(repeats) || stays_in_reach))
         .then(|| OrderError::at(position, message))
 }
@@ -120,6 +130,24 @@ fn moves_within_reach(select: &SelectStep, later: &[Step]) -> bool {
     }
     let is_removed = own.iter().any(|step| step.is_afterwards() || StepEffects::of(step).deletes_immediately());
     is_in_folder && has_name && !is_removed && delivers(own)
+}
+
+/// Whether the steps after the `select` at `position` deliver results, and leave them where it finds them.
+fn selects_own_results(select: &SelectStep, steps: &[Step], position: usize) -> bool {
+    let own = steps_of_selection(&steps[position + 1..]);
+    let makes_results = own.iter().any(|step| StepEffects::of(step).next == NextFiles::Results);
+    // Other patterns may tell the results from the originals.
+    let takes_any_name = select.names.is_empty() || select.names.iter().any(|name| name.ends_with('*'));
+    let folder = select.folder.as_deref().unwrap_or_default();
+    let example = FilePath::parse(format!("{}/x", folder.trim_matches('/')).trim_start_matches('/'));
+    let route = Route { steps: steps.to_vec(), ..Route::default() };
+    makes_results
+        && takes_any_name
+        && delivers(own)
+        && !own
+            .iter()
+            .any(|step| step.is_afterwards() || (step.passes_file_on() && crate::converting::takes_away(step)))
+        && example.is_ok_and(|path| route.leaves_results_for(position + 1, &path, &steps[position]))
 }
 
 /// Answers do not wait for a clean-up, so a schedule that pays must not look like one.
@@ -168,7 +196,22 @@ mod tests {
             ("schedule every=1h; select repeats; send site=a", None),
             ("schedule every=1h; select; guard holds_empty; send site=a", Some("deliver them again")),
             ("schedule every=1h; select; guard same=contents; send site=a", None),
-            ("guard same=contents; select names=*.xml; send site=a", Some("deliver them again")),
+            ("guard same=contents; send site=a; select names=*.xml; send site=b", Some("deliver them again")),
+            ("guard same=contents; select names=*.xml; send site=a; delete", Some("rejected set")),
+            ("guard same=contents; wait-for names=x include; send site=a; delete", Some("rejected set")),
+            ("wait-for names=x include; guard same=contents; send site=a; delete", None),
+            (
+                "read from=xml values=a=A; when values=a>1; guard same=contents; when; send site=a",
+                Some("its condition"),
+            ),
+            ("read from=xml values=a=A; when values=a>1; guard same=contents; send site=a", None),
+            ("schedule every=1h; select; compress deletes_original; send site=a", Some("deliver them again")),
+            ("schedule every=1h; select; compress deletes_original; send site=a; delete", None),
+            ("schedule every=1h; select names=*.xml; compress deletes_original; send site=a", None),
+            ("schedule every=1h; select; compress deletes_original; send site=a; move folder=sent", None),
+            ("schedule every=1h; select folder=in; compress; move folder=out", Some("deliver them again")),
+            ("schedule every=1h; select folder=in; copy folder=out", Some("deliver them again")),
+            ("schedule every=1h; select folder=in; compress deletes_original; move folder=out", None),
             ("select; guard same=contents; send site=a; select folder=b; send site=a", Some("deliver them again")),
             ("schedule every=1h; select recursive; send site=a; move folder=sent", Some("deliver them again")),
             ("schedule every=1h; select folder=o recursive; send site=a; move folder=sent", None),

@@ -43,8 +43,17 @@ pub fn check_guard_protection(steps: &[Step]) -> Result<(), OrderError> {
         return Err(OrderError::at(guard, message));
     }
 
+    check_conditional_guards(steps)?;
     for (position, step) in steps.iter().enumerate() {
         let later = &steps[position + 1..];
+        if let Some(kind) = unchecked_companions(later).filter(|kind| stops_set(step, kind)) {
+            let message = format!(
+                "{0} does not see the files that {kind} adds, so those of a rejected set would leave with the next one: \
+                 put {0} after {kind}",
+                step.kind()
+            );
+            return Err(OrderError::at(position, message));
+        }
         if guard_of(step).is_some_and(|guard| guard.compares("contents"))
             && let Some(kind) = unguarded_opening(later)
         {
@@ -56,6 +65,43 @@ pub fn check_guard_protection(steps: &[Step]) -> Result<(), OrderError> {
         }
     }
     Ok(())
+}
+
+/// Finds a delivery that also runs if no condition of a guard against duplicates is met.
+fn check_conditional_guards(steps: &[Step]) -> Result<(), OrderError> {
+    let has_values =
+        |at: &usize| matches!(StepChange::of(&steps[*at]), Some(StepChange::When(when)) if !when.values.is_empty());
+    let condition = |position| routes::condition_of(steps, position).filter(has_values);
+    for delivery in (0..steps.len()).filter(|at| steps[*at].passes_file_on() && condition(*at).is_none()) {
+        let mut guards = (0..delivery).filter(|at| is_duplicate_guard(&steps[*at])).peekable();
+        let Some(first) = guards.peek().copied() else { continue };
+        if guards.all(|at| condition(at).is_some()) {
+            let message = format!(
+                "guard runs only under its condition, but step {} delivers every file: \
+                 put a guard before the condition, or the delivery under it",
+                delivery + 1
+            );
+            return Err(OrderError::at(first, message));
+        }
+    }
+    Ok(())
+}
+
+/// A hold before `select` approves the run, and not a set of files.
+fn stops_set(step: &Step, adding_kind: &str) -> bool {
+    step.kind() == "guard" || (step.kind() == "hold" && adding_kind != "select")
+}
+
+/// The kind of a step that brings further files to the next delivery, if no guard or hold lies between the two.
+fn unchecked_companions(later: &[Step]) -> Option<&'static str> {
+    let adds_files = |step: &Step| match StepChange::of(step) {
+        Some(StepChange::WaitFor(wait)) => wait.include,
+        other => matches!(other, Some(StepChange::Select(_))),
+    };
+    let before = &later[..later.iter().position(Step::passes_file_on)?];
+    let added = before.iter().rposition(adds_files)?;
+    let is_checked = before[added..].iter().any(|step| matches!(step.kind(), "guard" | "hold"));
+    (!is_checked).then(|| before[added].kind())
 }
 
 /// Refuses to unpack or decrypt a file that another route's guard has compared only in its closed form.
