@@ -96,8 +96,8 @@ async fn one_command_brings_the_late_files_back_and_repeats_no_delivery() -> Res
     let restore = ["reserve", "late-files", &old, "--restore"];
     assert_eq!(run_as(&scene, "olga", &restore)?.0, Some(1));
     let (code, report) = run_as(&scene, ADA, &restore)?;
-    let restored = ["finished", "renamed", "out/moved", "replaced", "large", "empty"];
-    let others = [("in-doubt", "held"), ("taken", "not-restored"), ("again", "sent-again")];
+    let restored = ["finished", "out/moved", "replaced", "large", "empty"];
+    let others = [("in-doubt", "held"), ("renamed", "held"), ("taken", "not-restored"), ("again", "sent-again")];
     let expected: BTreeMap<&str, &str> = restored.into_iter().map(|path| (path, "restored")).chain(others).collect();
     assert_eq!((code, results(&report)), (Some(5), expected), "{report}");
     assert_eq!(report["recovery"]["way"], "late-files");
@@ -125,7 +125,15 @@ async fn one_command_brings_the_late_files_back_and_repeats_no_delivery() -> Res
     assert!(scene.get(NEW, "alice", "taken (2)").await? == (StatusCode::OK, contents(22)));
 
     let held = run_on(&scene, NEW, "queue list --state outcome-unknown").await?;
-    run_on(&scene, NEW, &format!("queue resolve {} --happened", held["items"][0]["id"])).await?;
+    // The old site's pause of the lane makes the renamed file wait too.
+    for event in held["items"].as_array().into_iter().flatten() {
+        let answer = if event["path"] == "renamed" { "--do-it-again" } else { "--happened" };
+        run_on(&scene, NEW, &format!("queue resolve {} {answer}", event["id"])).await?;
+    }
+    let asks_again = |page: &Value| page["items"][0]["doubtful_step"] == 1;
+    scene.wait_for("its webhook waits too", NEW, "queue list --state outcome-unknown", asks_again).await?;
+    let held = run_on(&scene, NEW, "queue list --state outcome-unknown").await?;
+    run_on(&scene, NEW, &format!("queue resolve {} --do-it-again", held["items"][0]["id"])).await?;
     let is_empty = |page: &Value| page["items"].as_array().is_some_and(Vec::is_empty);
     scene.wait_for("the queue is empty", NEW, "queue list", is_empty).await?;
     let at_bank: Vec<_> = std::fs::read_dir(bank.path())?.map(|entry| Ok(entry?.file_name())).collect::<Result<_>>()?;
