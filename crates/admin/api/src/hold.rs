@@ -58,6 +58,12 @@ pub struct EarlierFileView {
     /// The transfer's present state. Set together with `path`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<String>,
+    /// The state for people, such as "Awaits run", if the file is `Processed` but not delivered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undelivered_state: Option<String>,
+    /// Whether the file has arrived after the held one, and has only reached the guard before it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_later: bool,
     /// Whether a person has rejected the file.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_rejected: bool,
@@ -67,9 +73,13 @@ pub struct EarlierFileView {
 }
 
 impl EarlierFileView {
+    pub fn label(&self) -> &'static str {
+        if self.is_later { "later file" } else { "earlier file" }
+    }
+
     /// Such as `transfer 17 (in/pay.xml), now Processed`.
     pub fn in_words(&self) -> String {
-        let state = self.state.as_deref().map(crate::wording::transfer_state);
+        let state = self.undelivered_state.as_deref().or(self.state.as_deref().map(crate::wording::transfer_state));
         let now =
             state.map(|state| format!(", now {}", if self.is_rejected { crate::wording::REJECTED } else { state }));
         match &self.path {

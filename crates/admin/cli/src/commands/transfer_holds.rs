@@ -114,7 +114,7 @@ fn notes_on_copies(hold: &HoldView, choice: HoldAnswer) -> Vec<String> {
 /// The reason of a hold, with its earlier file and the earlier deliveries.
 pub(super) fn reason_in_full(hold: &HoldView) -> String {
     let mut parts = vec![hold.reason.clone()];
-    parts.extend(hold.earlier.as_ref().map(|file| format!("earlier file: {}", file.in_words())));
+    parts.extend(hold.earlier.as_ref().map(|file| format!("{}: {}", file.label(), file.in_words())));
     parts.extend_from_slice(&hold.earlier_deliveries);
     parts.join("; ")
 }

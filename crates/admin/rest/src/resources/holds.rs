@@ -197,6 +197,11 @@ pub(super) fn keep_attempts_of(action: &mut EventAction, asked: &[EventId], kept
     *attempts = kept.iter().map(|id| by_event.get(id).copied().unwrap_or(0)).collect();
 }
 
+fn undelivered_state(row: &Transfer) -> Option<&'static str> {
+    let title = row.undelivered().map(|why| why.kind.title()).or_else(|| row.awaits_run().then_some("Awaits run"));
+    title.filter(|_| row.standing().state == flotilla_model::TransferState::Processed)
+}
+
 /// `account` owns the held file, and `row` is the earlier one's.
 pub(super) fn describe_earlier(id: TransferId, row: Option<&Transfer>, account: &AccountName) -> EarlierFileView {
     let own = row.filter(|row| row.account == *account);
@@ -205,6 +210,8 @@ pub(super) fn describe_earlier(id: TransferId, row: Option<&Transfer>, account: 
         is_in_log: row.is_some(),
         path: own.map(|row| row.path.to_string()),
         state: own.map(|row| row.standing().state.name().to_owned()),
+        undelivered_state: own.and_then(undelivered_state).map(str::to_owned),
+        is_later: false,
         is_rejected: own.is_some_and(Transfer::is_rejected),
         is_held_file: false,
     }
@@ -215,8 +222,10 @@ pub(super) fn describe(state: &State, account: &AccountName, hold: &Hold) -> Hol
     let is_open = state.runs.hold(hold.event).is_some_and(|open| open.attempt == hold.attempt);
     let event = state.queue.events().get(&hold.event).filter(|_| is_open);
     let copies = event.map(|event| gate::earlier_copies(state, event));
+    let held = event.map(|event| holds::transfers_held_by(state, event)).unwrap_or_default();
     let earlier = |id: TransferId| EarlierFileView {
-        is_held_file: event.is_some_and(|event| holds::transfers_held_by(state, event) == [id]),
+        is_held_file: held == [id],
+        is_later: held.iter().max().is_some_and(|last| *last < id),
         ..describe_earlier(id, state.transfer(id), account)
     };
     HoldView {

@@ -283,6 +283,10 @@ pub fn earlier_copies(state: &State, event: &EventRecord) -> EarlierCopies {
                 .push(format!("{} was released, and may have been downloaded from a shared folder", twin.in_words()));
         }
     }
+    let is_later = state.transfer(earlier).is_some() && files.iter().all(|own| *own < earlier);
+    if is_twin && is_later && fate_in_words(state, earlier, event).is_empty() {
+        copies.lines.push(format!("{} arrived after this file, and may be its correction", earlier.in_words()));
+    }
     copies.withdrawable = open_twins(state, event, &files, is_twin.then_some(earlier));
     let further = copies.withdrawable.iter().filter(|one| **one != earlier && Some(**one) != readable);
     let undelivered = further.filter(|one| fate_in_words(state, **one, event).is_empty());
@@ -334,7 +338,9 @@ fn open_twins(state: &State, event: &EventRecord, held: &[TransferId], named: Op
                 && !row.archives.iter().any(|archive| state.has_live_contents(*archive))
                 && expiry::exists(state, *twin, row)
         });
-        is_own && !has_entered_share(state, *twin) && !gate.is_refused(*twin) && !held.contains(twin)
+        // A small correction can reach the guard before its large original.
+        let is_earlier = held.iter().any(|own| twin < own);
+        is_own && is_earlier && !has_entered_share(state, *twin) && !gate.is_refused(*twin) && !held.contains(twin)
     };
     twins.into_iter().filter(is_open).take(WITHDRAWN_MAX).collect()
 }

@@ -122,6 +122,17 @@ impl State {
     pub fn shared_name_of<'a>(&'a self, account: &AccountName, file: &'a FileSubject) -> Option<&'a FilePath> {
         present_names(self, account, file).into_iter().find(|path| self.is_shared_path(account, path))
     }
+
+    /// Whether no later run takes the file, although one delivers other files from its folder or from a folder above it.
+    pub(crate) fn misses_schedule(&self, account: &AccountName, path: &FilePath, file: TransferId) -> bool {
+        let routes = || all_routes_of(self, account);
+        let mut neighbours = routes().flat_map(|route| route.selected_neighbours(path));
+        self.parameters.asks_when_in_doubt()
+            && !routes().any(|route| route.looks_for(path))
+            && neighbours.any(|neighbour| is_awaited_at(self, account, &neighbour, file))
+            && !is_awaited_at(self, account, path, file)
+            && !self.is_shared_path(account, path)
+    }
 }
 
 /// Marks the upload of a completed run if its sender has taken it, or a result of it, from the schedule that would have delivered or

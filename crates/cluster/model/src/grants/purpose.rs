@@ -79,8 +79,8 @@ pub(super) fn release_holdings(state: &mut State, id: GrantId, grant: &Grant, re
         GrantPurpose::Reset { .. } => {}
         GrantPurpose::Link(link) => {
             crate::links::release_holdings(state, link);
-            if reason == super::GrantEnd::Expired {
-                crate::links::report_unused(state, id, grant);
+            if !matches!(reason, super::GrantEnd::Renewed(_) | super::GrantEnd::Suspended) {
+                crate::links::report_unused(state, id, grant, reason);
             }
         }
     }

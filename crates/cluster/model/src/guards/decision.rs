@@ -167,6 +167,23 @@ impl<'a> Judgement<'a> {
         }
     }
 
+    /// A route without a delivery would leave the file for ever, and its sender would be told that it is processed.
+    fn judge_destination(&mut self, index: usize) {
+        let Self { state, event, files, .. } = *self;
+        let file = &files[index].file;
+        if event.file().is_none() || crate::routes::passing_steps(&event.route.steps).next().is_some() {
+            return;
+        }
+        let names = event.route.names_after_guard(&file.path);
+        if !names.is_empty() && names.iter().all(|name| state.misses_schedule(&event.account, name, file.transfer)) {
+            self.add_objection(
+                index,
+                "would not be delivered, because its schedule takes only other names or folders: \
+                 correct the schedule or the name before a release, or release the file to let it stay",
+            );
+        }
+    }
+
     fn into_verdict(mut self) -> Verdict {
         let state = self.state;
         let event = self.event;
@@ -179,6 +196,7 @@ impl<'a> Judgement<'a> {
                 self.find_encrypted_import(index);
                 self.find_unjudged(index);
                 self.judge_early_expiry(index);
+                self.judge_destination(index);
             }
             self.judge_size(index);
         }

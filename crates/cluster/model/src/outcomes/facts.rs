@@ -71,7 +71,13 @@ fn is_left_to_schedule(state: &State, event: &EventRecord, one: &WorkFile) -> bo
     !steps.any(|step| step.passes_file_on() || matches!(step.kind(), "delete" | "afterwards"))
         && event.file().is_some()
         && state.runs.work_files(event).contains(one)
-        && has_later_run(state, one, None)
+        && (has_later_run(state, one, None) || misses_schedule(state, one))
+}
+
+/// A guard holds such a file, and a release lets it stay.
+pub(super) fn misses_schedule(state: &State, one: &WorkFile) -> bool {
+    let file = one.file.transfer;
+    !state.gate.is_guarded(file) && state.misses_schedule(&one.account, &one.file.path, file)
 }
 
 /// Records a name under which a later run may select the file, and the others that are packed in it.
@@ -326,6 +332,10 @@ pub(crate) fn note_end(state: &mut State, event: &EventRecord, end: EventEnd, fa
     let left = if is_completed { places_left_by(state, event) } else { BTreeMap::new() };
     for file in watched {
         change(state, &event.account, file, |state, row| {
+            // The file's own run may only have checked it.
+            if may_have_left || event.file().is_none() {
+                row.note_result_of(event, is_completed, may_have_left);
+            }
             row.work.runs.remove(&event.id);
             if may_have_left {
                 row.note_possible_delivery();

@@ -78,8 +78,10 @@ impl OutcomeWatch {
             // The new site has had this row, and has given its last answer.
             late.answers = OwedAnswers::default();
         }
-        let is_needed =
-            !late.answers.routes.is_empty() || !late.notified.is_empty() || !late.succession.senders.is_empty();
+        let is_needed = !late.answers.routes.is_empty()
+            || !late.notified.is_empty()
+            || !late.succession.senders.is_empty()
+            || late.has_undelivered_handover();
         is_needed.then_some(late)
     }
 

@@ -10,6 +10,7 @@
 //! | `answer_notices` | the same mail about a held or failed answer |
 //! | `corrections` | the outcome after a late AS2 refusal |
 //! | `successors` | the outcome in the account to which a file was published |
+//! | `receivers` | the news from such accounts, for the reconciliation |
 //! | `late` | the rows of an old site in a restore of late files |
 
 mod answer_notices;
@@ -18,6 +19,7 @@ mod corrections;
 mod facts;
 mod late;
 mod mails;
+mod receivers;
 mod settling;
 mod successors;
 mod watch;
@@ -34,6 +36,7 @@ pub(crate) use facts::{
 pub(crate) use late::LateWatchContext;
 pub use mails::{ClosingMail, NotifiedPerson, reported_transfers};
 pub(crate) use mails::{is_closing_mail, note_mail};
+pub(crate) use receivers::{OnwardNews, OnwardWork};
 pub(crate) use settling::{settle, settle_soon};
 pub use watch::FileOutcome;
 pub(crate) use watch::{OutcomeKey, OutcomeWatch, watches_of};

@@ -5,8 +5,9 @@ use std::collections::VecDeque;
 use super::answer_notices::{note_disproved_answer, queue_answer_mails};
 use super::answers::start_next_answer;
 use super::corrections::{awaits_receipt, follow_refusal};
-use super::facts::{has_no_prospect, is_awaited};
+use super::facts::{has_no_prospect, is_awaited, misses_schedule};
 use super::mails::{is_being_sent, queue_closing_mails};
+use super::receivers::{OnwardNews, follow_receivers, stop_following};
 use super::successors::{has_revocable_successor, outcome_of_successors, tell_senders};
 use super::watch::{FileOutcome, OutcomeKey, OutcomeWatch, WatchTerm, watches_of};
 use crate::ids::TransferId;
@@ -94,7 +95,10 @@ fn final_outcome(state: &State, row: &OutcomeWatch) -> Option<FileOutcome> {
 /// Whether the file still exists, but has missed its run.
 fn is_out_of_reach(state: &State, row: &OutcomeWatch) -> bool {
     let upload = state.transfer(row.file.transfer).filter(|upload| upload.account == row.account);
-    upload.is_some_and(|upload| upload.has_missed_run()) && has_no_prospect(state, row)
+    has_no_prospect(state, row)
+        && (upload.is_some_and(|upload| upload.has_missed_run())
+            || row.has_handover(OnwardNews::Lost)
+            || row.work.places.iter().any(|one| misses_schedule(state, one)))
 }
 
 /// Whether the owner of a shared folder may still be downloading a file that has been deleted.
@@ -111,6 +115,7 @@ fn examine(state: &mut State, key: &OutcomeKey, due: &mut VecDeque<OutcomeKey>) 
     if !state.partners.accounts().contains(&row.account)
         || partners::check_same_account(state, &row.account, row.since_ms).is_err()
     {
+        stop_following(state, &mut row);
         state.runs.watches.remove(key);
         return None;
     }
@@ -118,6 +123,7 @@ fn examine(state: &mut State, key: &OutcomeKey, due: &mut VecDeque<OutcomeKey>) 
     let had_answered = row.answers.last_started() == Some(FileOutcome::Accepted);
     let needs_correction = follow_refusal(state, &mut row);
     let end = final_outcome(state, &row);
+    follow_receivers(state, &mut row);
     let is_stranded = end.is_none() && is_out_of_reach(state, &row);
     // The people who were told that the file is stranded also learn of a better end.
     if end.is_some_and(|end| end != FileOutcome::Failed) && !row.answers.is_closed && !had_answered {
@@ -158,11 +164,12 @@ fn examine(state: &mut State, key: &OutcomeKey, due: &mut VecDeque<OutcomeKey>) 
     let may_return = may_change
         && !(row.answers.routes.is_empty()
             && row.answers.corrections.told.is_empty()
-            && row.succession.senders.is_empty())
+            && row.succession.senders.is_empty()
+            && !row.has_undelivered_handover())
         && !state.history.is_erased_at(&row.account, row.since_ms);
     let pause_ms = if owes_mail || row.answers.notices.owes_mail() || (owes_answer && row.answers.event.is_none()) {
         RETRY_MS
-    } else if end.is_none() && row.work.runs.is_empty() {
+    } else if (end.is_none() || row.has_handover(OnwardNews::Open)) && row.work.runs.is_empty() {
         OPEN_PAUSE_MS
     } else if end.is_none() || row.answers.event.is_some() || may_return {
         IDLE_PAUSE_MS

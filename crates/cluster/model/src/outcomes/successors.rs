@@ -1,7 +1,7 @@
 //! Files that `publish starts_route` hands to another account. That account gets a transfer of its own, the *successor*, whose
 //! outcome decides the sender's.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
 
 use serde::{Deserialize, Serialize};
@@ -9,9 +9,11 @@ use serde::{Deserialize, Serialize};
 use super::answers::watch_without_answers;
 use super::corrections::awaits_receipt;
 use super::facts::has_fallback;
+use super::receivers::{OnwardNews, OnwardWork, note_news_of_successor};
 use super::watch::{FileOutcome, OutcomeKey, OutcomeWatch, WatchTerm, watches_of};
 use crate::ids::TransferId;
 use crate::named::is_default;
+use crate::names::AccountName;
 use crate::queue::{EventRecord, FileSubject};
 use crate::routes::passing_steps;
 use crate::state::State;
@@ -32,6 +34,12 @@ pub(super) struct Succession {
     is_only_way: bool,
     /// The outcome of a successor that has ended without any delivery.
     rejection: Option<FileOutcome>,
+    /// The latest news that the file's transfer has got from each receiving account, oldest handover first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) handovers: Vec<OnwardWork>,
+    /// The end of each account's last run that may have passed the file on.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) results: BTreeMap<AccountName, OnwardNews>,
 }
 
 /// A row without successors keeps its digest from earlier snapshots.
@@ -40,6 +48,8 @@ impl Hash for Succession {
         if !is_default(self) {
             (&self.senders, self.is_counted, self.unaccepted, self.is_revoked, self.is_only_way, self.rejection)
                 .hash(hasher);
+            self.handovers.iter().for_each(|work| work.hash(hasher));
+            self.results.iter().for_each(|result| result.hash(hasher));
         }
     }
 }
@@ -58,19 +68,29 @@ impl OutcomeWatch {
         own.is_only_way &=
             late.succession.unaccepted <= own.unaccepted && (late.succession.is_only_way || !late.work.may_have_left);
         own.unaccepted = own.unaccepted.max(late.succession.unaccepted);
+        for (account, news) in &late.succession.results {
+            own.results.entry(account.clone()).or_insert(*news);
+        }
+        for work in &late.succession.handovers {
+            if !own.handovers.iter().any(|known| known.is_same_handover(work)) {
+                own.handovers.push(work.clone());
+            }
+        }
     }
 }
 
 impl State {
     /// Makes the outcome of `source` depend on its `successor`.
     pub(crate) fn note_successor(&mut self, run: &EventRecord, source: &FileSubject, successor: TransferId) {
-        if self.runs.watches.is_empty() || !self.parameters.asks_when_in_doubt() {
-            return;
-        }
+        let asks = self.parameters.asks_when_in_doubt();
+        let Some(mut row) = asks.then(|| watch_without_answers(self, successor)).flatten() else { return };
+        self.follow_handover(run, source, &row.account, Some(successor));
         let files = transfers::carried_by(self, run.id, source.transfer, source.blob);
         let rows = files.iter().flat_map(|file| watches_of(self, *file));
         let senders: Vec<_> = rows.filter(|row| row.follows(&run.account) && !row.is_accepted()).cloned().collect();
-        let Some(mut row) = senders.first().and_then(|_| watch_without_answers(self, successor)) else { return };
+        if senders.is_empty() {
+            return;
+        }
 
         row.succession.senders = senders.iter().map(OutcomeWatch::key).collect();
         // The receiver's logins may download a file that no route takes.
@@ -119,10 +139,11 @@ pub(super) fn forget_ended_successors(state: &State, row: &mut OutcomeWatch) {
 pub(super) fn tell_senders(state: &mut State, row: &mut OutcomeWatch, end: Option<FileOutcome>) -> Vec<OutcomeKey> {
     let mut keys = Vec::new();
     for key in &row.succession.senders {
-        let Some(former) = state.runs.watches.get(key) else { continue };
+        let Some(former) = state.runs.watches.get(key).cloned() else { continue };
         let mut sender = former.clone();
         follow_successor(&mut sender, row, end);
-        if sender != *former || sender.answers.is_closed != end.is_some() {
+        note_news_of_successor(state, &mut sender, row, end);
+        if sender != former || sender.answers.is_closed != end.is_some() {
             sender.due_ms = 0;
             state.runs.watches.insert(key.clone(), sender);
             keys.push(key.clone());

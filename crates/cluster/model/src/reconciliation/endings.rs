@@ -280,13 +280,19 @@ pub(crate) fn note_lost_selections(state: &mut State, run: EventId, files: Vec<T
 }
 
 impl State {
-    /// Records that a link to these files has expired before their download.
-    pub(crate) fn note_unused_link(&mut self, linked: &[(TransferId, crate::BlobId)]) {
-        if is_recording(self) {
-            let packed = linked.iter().flat_map(|(file, contents)| self.gate.packed_in(*file, *contents));
-            let files = linked.iter().map(|(file, _)| *file).chain(packed).collect();
+    /// Records that a link to these files has ended before their download.
+    pub(crate) fn note_unused_link(&mut self, mut files: Vec<TransferId>) {
+        // The report must not advise a new link for a rejected file.
+        files.retain(|file| !self.gate.has_bar(*file));
+        if is_recording(self) && !self.transfers.author.as_ref().is_some_and(|author| author.is_rejection) {
             record(self, vec![(files, FactKind::LinkUnused)]);
         }
+    }
+
+    /// The file's own transfer, and those that a step has packed into these contents.
+    pub(crate) fn transfers_in(&self, file: TransferId, contents: BlobId) -> Vec<TransferId> {
+        let packed = self.gate.packed_in(file, contents).filter(|other| *other != file);
+        [file].into_iter().chain(packed).collect()
     }
 }
 
@@ -352,6 +358,7 @@ pub(crate) fn note_last_reference(state: &mut State, contents: BlobId) {
 
 /// Covers the results of steps and published files, which cannot be found by their contents.
 pub(crate) fn note_lost_name(state: &mut State, account: &AccountName, file: &FileRecord) {
+    crate::outcomes::settle_soon(state, file.transfer);
     let is_last = match state.transfer(file.transfer) {
         Some(row) if !row.brought_contents() => row.account == *account && row.ended_ms.is_some(),
         Some(row) => row.blob != file.blob && has_one_reference(state, file.blob),

@@ -50,7 +50,7 @@ pub enum ExceptionKind {
     Cancelled,
     Deleted,
     Skipped,
-    /// A link has expired before its recipient downloaded the file.
+    /// A link has ended before its recipient downloaded the file.
     NotDownloaded,
     /// A person has answered an unknown outcome.
     Settled,
@@ -139,6 +139,7 @@ impl Obligation<'_> {
             (Some(Discharge::Ended(_, "")), _) => "the run was ended before this delivery",
             (Some(Discharge::Ended(_, reason)), _) => reason,
             (None, Some((_, status))) => status.reason.as_str(),
+            (None, None) if self.is_handed_on => "the receiving account has the file, and has yet to deliver it",
             (None, None) if self.work.is_some() => "the delivery is in progress, or waits for its next attempt",
             (None, None) => "the file waits for its route or its schedule",
         };

@@ -61,8 +61,9 @@ pub(super) enum FactKind {
     Downloaded,
     Part(PartNews),
     Contested(Box<Contest>),
-    /// A link has expired before its recipient downloaded the file.
+    /// A link has ended before its recipient downloaded the file.
     LinkUnused,
+    Onward(Box<crate::outcomes::OnwardWork>),
 }
 
 /// A change among the parts of an archive that later runs take one by one.

@@ -163,7 +163,9 @@ pub(crate) fn note_publication<'a>(
     }
     let listed: Vec<_> = placed.map(|(position, one)| (position, Some(one))).collect();
     let facts = DeliveringStep::of(state, event, step).map(|at| at.facts(&listed, FactKind::Arrived));
-    record(state, facts.unwrap_or_default());
+    let Some(facts) = facts else { return };
+    record(state, facts);
+    listed.into_iter().filter_map(|(_, placed)| placed).for_each(|placed| state.note_placement(event, placed));
 }
 
 /// Records that some members repeat others. Call this with the last of them. Their own transfers do not know of each other.

@@ -14,6 +14,7 @@
 //! | `contests` | deliveries on which both clusters have worked after a recovery |
 //! | `shares` | deliveries to shared folders |
 //! | `collections` | members' files that the owner of a shared folder takes on |
+//! | `onward` | deliveries to an account whose own runs take the file further |
 //! | `stranded` | files that leave the reach of their schedule |
 //! | `side_files` | trigger files and answers |
 //! | `hold_mails` | the mails about holds |
@@ -34,6 +35,7 @@ mod late_receipts;
 mod ledger;
 mod obligation;
 mod old_rows;
+mod onward;
 mod plans;
 mod questions;
 mod reconciler;

@@ -26,6 +26,8 @@ pub(super) struct Obligation<'a> {
     pub(super) is_repetition: bool,
     /// The obligation only keeps the file open while a second route checks it.
     pub(super) is_recheck: bool,
+    /// The destination is an account, and the end is that of its own work on the file.
+    pub(super) is_handed_on: bool,
     pub(super) twin: Option<TransferId>,
     pub(super) end: Option<(u64, Discharge<'a>)>,
 }
@@ -58,6 +60,7 @@ impl<'a> Obligation<'a> {
             is_refused: false,
             is_repetition: false,
             is_recheck: false,
+            is_handed_on: false,
             twin: None,
             end: None,
         }

@@ -138,7 +138,8 @@ impl Reconciler {
         let ReconciliationScope { since_ms, until_ms, .. } = self.scope;
         let facts = facts_of(row);
         self.check_completeness(row, &facts);
-        let ledger = FileLedger::of(&facts, until_ms);
+        let mut ledger = FileLedger::of(&facts, until_ms);
+        ledger.defer_to_receivers(&facts, until_ms);
         self.list_late_refusals(row, &facts, &ledger);
         self.list_unused_links(row, &facts, &ledger);
         let contests = self.list_contests(row, &facts, &ledger);
@@ -238,8 +239,7 @@ impl Reconciler {
         for fact in facts.iter().filter(|fact| fact.kind == FactKind::LinkUnused && period.contains(&fact.at_ms)) {
             let linked = ledger.obligations.iter().rfind(|one| *one.destination == Addressee::Links);
             let Some(one) = linked.filter(|one| self.scope.shows(one)) else { continue };
-            let reason =
-                "a link has expired before its recipient downloaded the file: resubmit the file for a new link";
+            let reason = "a link has expired or was revoked before the download: resubmit the file for a new link";
             let exception = self.exception(row, one, ExceptionKind::NotDownloaded);
             self.list(Exception { at_ms: fact.at_ms, reason: reason.to_owned(), decided: None, ..exception });
         }

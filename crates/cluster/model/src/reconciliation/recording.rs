@@ -193,6 +193,18 @@ impl Transfer {
     /// Whether a destination is still owed the file.
     pub fn is_owed(&self) -> bool {
         FileLedger::of(self.facts(), u64::MAX).obligations.iter().any(Obligation::is_open)
+            || self.open_handovers().next().is_some()
+    }
+
+    /// Whether a later run has selected the waiting file, and has yet to deliver it.
+    pub(crate) fn is_in_later_run(&self) -> bool {
+        let was_waiting = |fact: &Fact| matches!(&fact.kind, FactKind::Ended(closure) if !closure.awaited.is_empty());
+        if !self.facts().iter().any(was_waiting) || self.was_left_to_clean_up() {
+            return false;
+        }
+        let is_selected = |one: &Obligation<'_>| one.work.is_some() && one.occasion == Occasion::Selection;
+        let obligations = FileLedger::of(self.facts(), u64::MAX).obligations;
+        obligations.iter().any(|one| one.is_open() && is_selected(one) && !one.is_requested_again)
     }
 
     fn is_changed_by(&self, fact: &Fact) -> bool {
@@ -205,6 +217,9 @@ impl Transfer {
                 self.facts().len() < FACTS_MAX / 2 && self.facts().iter().all(|known| known.kind != fact.kind)
             }
             FactKind::LinkUnused => self.facts().len() < FACTS_MAX / 2 && self.facts().last() != Some(fact),
+            FactKind::Onward(work) => {
+                self.news_of(work).map_or(self.facts().len() < FACTS_MAX / 2, |known| known != work.news)
+            }
             FactKind::Split | FactKind::Contested(_) => self.facts().iter().all(|known| known.kind != fact.kind),
             FactKind::Read(new) => {
                 let latest = self.readings(u64::MAX).next_back();

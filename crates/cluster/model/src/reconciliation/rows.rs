@@ -86,6 +86,7 @@ impl Transfer {
                 FactKind::TwinRefused(refused) => keeps(Some(refused.run)),
                 FactKind::HoldMail(mail) => keeps(Some(mail.run)),
                 FactKind::Contested(contest) => keeps(Some(contest.run)),
+                FactKind::Onward(work) => keeps(Some(work.run)) && !is_hidden(&work.receiver),
                 FactKind::Read(kept) => is_visible(&kept.account),
                 FactKind::Received
                 | FactKind::Readable

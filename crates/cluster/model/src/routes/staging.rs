@@ -144,6 +144,14 @@ impl Route {
         results.any(|place| place.is_selected_by(select))
     }
 
+    /// The names that the steps after the last guard may leave to the file. Empty if only the run knows one of them.
+    pub(crate) fn names_after_guard(&self, path: &FilePath) -> Vec<FilePath> {
+        let Some(guard) = self.steps.iter().rposition(|step| step.kind() == "guard") else { return Vec::new() };
+        let courses = self.courses_from(guard + 1, &ExpectedPlace { path: path.clone(), has_name: true });
+        let places = courses.into_iter().flat_map(|course| course.others.into_iter().chain(course.present));
+        places.map(|place| place.has_name.then_some(place.path)).collect::<Option<_>>().unwrap_or_default()
+    }
+
     fn courses_from(&self, first_step: usize, start: &ExpectedPlace) -> BTreeSet<Course> {
         let first =
             Course { present: Some(start.clone()), others: BTreeSet::new(), is_original: true, takes_original: false };

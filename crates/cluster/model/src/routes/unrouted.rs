@@ -193,6 +193,27 @@ impl Route {
         }
     }
 
+    /// Whether a `select` or a `wait-for` finds the file, for whatever purpose but a clean-up.
+    pub(crate) fn looks_for(&self, path: &FilePath) -> bool {
+        self.reach_of(path, |_| true).is_some() && !self.only_takes_old_files()
+    }
+
+    /// One name for each `select` that searches the file's folder, or one above it other than the top.
+    pub(crate) fn selected_neighbours(&self, path: &FilePath) -> Vec<FilePath> {
+        let mut neighbours = Vec::new();
+        for step in &self.steps {
+            let Step::Action { kind: ActionKind::Select, settings } = step else { continue };
+            let reach = Reach::of(settings);
+            let pattern = reach.names.first().map(|name| with_wildcards(name).replace(['*', '?'], "x"));
+            let name = pattern.as_deref().unwrap_or(path.file_name());
+            let own = path.folders().next().is_none().then(|| name.to_owned());
+            let names = path.folders().map(|folder| format!("{folder}/{name}")).chain(own);
+            neighbours.extend(names.filter_map(|text| FilePath::parse(&text).ok()).find(|one| reach.covers(one, "")));
+        }
+        neighbours.retain(|_| !self.only_takes_old_files());
+        neighbours
+    }
+
     /// Whether a run of this route may deliver a file that has not started it.
     pub(crate) fn takes(&self, path: &FilePath) -> bool {
         let delivers_after = |index| self.deliveries_after(index).next().is_some();

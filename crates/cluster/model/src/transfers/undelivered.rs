@@ -200,7 +200,9 @@ impl Transfer {
     pub fn awaits_run(&self) -> bool {
         self.awaits_first_delivery()
             || (self.mark().is_none()
-                && self.waits_after_copies()
+                && (self.waits_after_copies()
+                    || self.is_in_later_run()
+                    || self.open_handovers().any(|work| work.successor.is_none()))
                 && self.standing().state == super::TransferState::Processed)
     }
 
@@ -334,7 +336,13 @@ pub fn undelivered_kinds(state: &State) -> impl Fn(&Transfer) -> Option<Undelive
 pub fn awaited_run(state: &State, row: &Transfer) -> Option<&'static str> {
     // Steps may have replaced the contents of such a file.
     if row.mark().is_none() {
-        return row.awaits_run().then_some("the file has passed its route, and waits for a schedule or a trigger file");
+        return row.awaits_run().then(|| {
+            if row.is_in_later_run() {
+                "a run has selected the file, and has yet to deliver it"
+            } else {
+                "the file has passed its route, and waits for a schedule or a trigger file"
+            }
+        });
     }
     let reason = row.awaited_run()?;
     Some(if state.has_live_contents(row.blob) {

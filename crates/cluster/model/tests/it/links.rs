@@ -367,7 +367,7 @@ fn the_operators_learn_of_a_shared_file_that_nobody_has_downloaded() {
         let expected = format!("x, number {transfer}, which may no longer be stored");
         assert_eq!(format!("{sent:?}").contains(&expected), !is_revoked, "{sent:?}");
         let listed = crate::gate::reconciliation::so_far(&state).exceptions;
-        assert_eq!(listed.iter().any(|one| one.kind.name() == "not-downloaded"), !is_revoked, "{listed:?}");
+        assert!(listed.iter().any(|one| one.kind.name() == "not-downloaded"), "{listed:?}");
     }
 }
 

@@ -17,6 +17,7 @@ pub(super) fn text(event: &EventView) -> String {
         _ => format!("{} of data", bytes(event.size_bytes)),
     };
     let copies = event.hold.as_ref().map(|hold| hold.earlier_deliveries.join("; "));
+    let earlier = event.hold.as_ref().and_then(|hold| hold.earlier.as_ref());
     let facts = [
         ("event", Some(format!("{}, {} of {}", event.id, event.kind, event.account))),
         ("about", Some(about)),
@@ -24,7 +25,7 @@ pub(super) fn text(event: &EventView) -> String {
         ("started by", event.started_by.map(|run| format!("event {run}"))),
         ("state", Some(state(event))),
         ("reason", event.reason.clone()),
-        ("earlier file", event.hold.as_ref().and_then(|hold| Some(hold.earlier.as_ref()?.in_words()))),
+        (earlier.map_or("", |file| file.label()), earlier.map(|file| file.in_words())),
         ("copies", copies.filter(|lines| !lines.is_empty())),
         ("held files", event.held_files.as_ref().map(held_files)),
         ("lane", Some(format!("{}, priority {}", event.lane, event.priority))),

@@ -107,7 +107,7 @@ impl<'a> FileLedger<'a> {
                     one.end = Some((fact.at_ms, Discharge::Unrecorded));
                 }
             }
-            FactKind::Read(_) => {}
+            FactKind::Read(_) | FactKind::Onward(_) => {}
         }
     }
 

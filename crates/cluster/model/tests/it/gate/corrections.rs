@@ -41,3 +41,16 @@ fn a_checked_payment_awaits_its_schedule_until_it_is_deleted() {
         assert!(!awaits_run(&state));
     }
 }
+
+#[test]
+fn an_original_cannot_withdraw_the_correction_that_has_overtaken_it() {
+    let mut state = cluster(guarded_with(send()));
+    let original = arrives(&mut state, "large", 1);
+    let correction = arrives(&mut state, "small", 2);
+    for id in [correction, original] {
+        change(&mut state, id, RunChange::Guard(Box::new(with_id("1"))));
+    }
+    let copies = gate::earlier_copies(&state, event(&state, original));
+    assert!(copies.withdrawable.is_empty());
+    assert!(copies.lines.iter().any(|line| line.contains("may be its correction")), "{:?}", copies.lines);
+}

@@ -12,7 +12,7 @@ use crate::folders::relocate;
 use crate::holds::holds;
 use crate::outcomes::{answer_route, answered};
 
-const OPEN: [u64; 6] = [0, 1, 0, 0, 0, 1];
+pub(super) const OPEN: [u64; 6] = [0, 1, 0, 0, 0, 1];
 pub(super) const DELIVERED: [u64; 6] = [0, 1, 1, 0, 0, 0];
 pub(super) const ENDED: [u64; 6] = [0, 1, 0, 0, 1, 0];
 

@@ -10,6 +10,7 @@
 //! | `fallbacks` | guarded files at the steps after `on-failure` |
 //! | `later_runs` | files that await `afterwards`, a schedule that shares them, or a shared folder's owner |
 //! | `old_fetches` | the next version of a file that was left at its site |
+//! | `onward` | payments that another account delivers |
 //! | `packed` | payments that one schedule packs, and another one sends |
 //! | `partial_deliveries` | the state of a file that was overtaken, or has reached only some destinations |
 //! | `parts` | archives whose parts are paid, downloaded or lost one by one |
@@ -32,6 +33,7 @@ mod fallbacks;
 mod later_runs;
 mod lost_periods;
 mod old_fetches;
+mod onward;
 mod packed;
 mod partial_deliveries;
 mod parts;

@@ -408,3 +408,31 @@ fn a_mail_about_a_hold_is_closed_when_the_file_is_stranded_and_again_when_it_is_
     passes(&mut state, 61_000);
     assert_eq!(closing_mails(&state), [Rejected]);
 }
+
+#[test]
+fn a_payment_that_its_schedule_would_miss_is_not_accepted() {
+    for (file, is_missed) in [("in/pay.xml", false), ("in/pay.txt", true), ("in/01/pay.xml", true), ("own/x", false)] {
+        for check in [ActionKind::Guard, ActionKind::Read] {
+            let mut state = cluster(vec![action(check)]);
+            set_when_in_doubt(&mut state, "ask");
+            apply(&mut state, [answer_route("a"), paying("in")]);
+            let id = arrives(&mut state, file, 1);
+            if check == ActionKind::Guard {
+                guard(&mut state, id);
+                assert_eq!(state.runs.hold(id).is_some(), is_missed, "{file}");
+            } else {
+                ended(&mut state, id, WorkEnd::Done);
+                assert_eq!(answered(&mut state) == [Failed], is_missed, "{file}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_payment_does_not_read_as_processed_while_its_schedule_sends_it() {
+    let mut state = checked(vec![send()]);
+    let id = run_with(&mut state, "in/pay.xml");
+    assert!(transfers::awaited_run(&state, upload(&state)).unwrap().contains("has selected"));
+    assert!(deliver(&mut state, id));
+    assert!(!upload(&state).awaits_run());
+}

@@ -1,0 +1,249 @@
+//! Follows a file through the accounts to which runs have given it, so that the reconciliation agrees with the answers.
+
+use serde::{Deserialize, Serialize};
+
+use super::facts::{has_no_prospect, is_awaited};
+use super::watch::{FileOutcome, OutcomeWatch, watches_of};
+use crate::ids::{EventId, TransferId};
+use crate::names::AccountName;
+use crate::queue::{EventRecord, FileSubject};
+use crate::routes::{Route, all_routes_of};
+use crate::runs::WorkFile;
+use crate::state::State;
+use crate::transfers;
+
+/// Each handover takes two of the facts for which a transfer's row has room.
+const HANDOVERS_MAX: usize = 200;
+
+/// The work on a file in the account to which a run has given it. A fact stores the fields by position.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct OnwardWork {
+    pub(crate) run: EventId,
+    /// The account of `run`.
+    pub(crate) giver: AccountName,
+    pub(crate) receiver: AccountName,
+    /// The receiver's own transfer, after `starts_route`.
+    pub(crate) successor: Option<TransferId>,
+    pub(crate) news: OnwardNews,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) enum OnwardNews {
+    Open,
+    Delivered,
+    Rejected,
+    /// The file was deleted, or no run is going to take it.
+    Lost,
+    /// A delivery was given up, although it may have happened.
+    Unknown,
+}
+
+impl OnwardWork {
+    pub(crate) fn is_same_handover(&self, other: &Self) -> bool {
+        self.run == other.run && self.receiver == other.receiver && self.successor == other.successor
+    }
+}
+
+impl OutcomeWatch {
+    pub(super) fn has_handover(&self, news: OnwardNews) -> bool {
+        self.succession.handovers.iter().any(|work| work.news == news)
+    }
+
+    pub(super) fn has_undelivered_handover(&self) -> bool {
+        self.succession.handovers.iter().any(|work| work.news != OnwardNews::Delivered)
+    }
+
+    /// Records how a run that may have passed the file on has ended.
+    pub(super) fn note_result_of(&mut self, run: &EventRecord, is_completed: bool, may_have_left: bool) {
+        let succession = &mut self.succession;
+        let is_followed = !succession.handovers.is_empty() || !succession.senders.is_empty();
+        let is_included = self.work.runs.get(&run.id) == Some(&true);
+        if is_followed && is_included && (is_completed || may_have_left) {
+            let news = if is_completed { OnwardNews::Delivered } else { OnwardNews::Unknown };
+            succession.results.insert(run.account.clone(), news);
+        }
+    }
+
+    /// The gravest news among the undelivered handovers that the account has made in its turn, from the position `first` on.
+    fn news_beyond(&self, giver: &AccountName, first: usize) -> Option<OnwardNews> {
+        let later = self.succession.handovers.get(first..)?;
+        let mut grave = [OnwardNews::Open, OnwardNews::Unknown, OnwardNews::Rejected, OnwardNews::Lost].into_iter();
+        grave.find(|news| later.iter().any(|work| work.giver == *giver && work.news == *news))
+    }
+}
+
+/// A file that has waited for its schedule may have no row in the transfer log. Its present form then stands for the upload.
+fn new_watch(state: &State, run: &EventRecord, given: &FileSubject, file: TransferId) -> Option<OutcomeWatch> {
+    let upload = match state.transfer(file) {
+        Some(row) if row.is_run() => return None,
+        Some(crate::Transfer { account, path, blob, length, sha256, .. }) => WorkFile {
+            account: account.clone(),
+            file: FileSubject { path: path.clone(), blob: *blob, length: *length, sha256: *sha256, transfer: file },
+        },
+        None => WorkFile {
+            account: state.history.open_transfers().get(&file)?.account.clone(),
+            file: FileSubject { transfer: file, ..given.clone() },
+        },
+    };
+    let mut row = OutcomeWatch::new(upload, state.clock_ms(), run.origin);
+    row.work.runs.insert(run.run_id(), true);
+    Some(row)
+}
+
+impl State {
+    /// Begins to follow the transfers in a file that the run has given to `receiver`, if they are guarded or watched.
+    pub(super) fn follow_handover(
+        &mut self,
+        run: &EventRecord,
+        given: &FileSubject,
+        receiver: &AccountName,
+        successor: Option<TransferId>,
+    ) {
+        if run.route.only_archives() || *receiver == run.account {
+            return;
+        }
+        let is_guarded_there = all_routes_of(self, receiver).any(Route::has_guard);
+        for file in transfers::carried_by(self, run.id, given.transfer, given.blob) {
+            let known = watches_of(self, file).find(|row| !row.is_of_receiver).cloned();
+            let is_payment = is_guarded_there || self.gate.is_guarded(file);
+            let Some(mut row) = known.or_else(|| new_watch(self, run, given, file).filter(|_| is_payment)) else {
+                continue;
+            };
+            let work = OnwardWork {
+                run: run.run_id(),
+                giver: run.account.clone(),
+                receiver: receiver.clone(),
+                successor,
+                news: OnwardNews::Open,
+            };
+            let handovers = &row.succession.handovers;
+            if row.work.is_delivered
+                || handovers.len() >= HANDOVERS_MAX
+                || handovers.iter().any(|other| other.is_same_handover(&work))
+            {
+                continue;
+            }
+
+            self.note_onward_work(file, &work);
+            row.succession.handovers.push(work);
+            self.runs.watches.insert(row.key(), row);
+        }
+    }
+
+    /// Follows a file that a step has put into another account without a route, if a run there is going to deliver it.
+    pub(crate) fn note_placement(&mut self, run: &EventRecord, placed: &WorkFile) {
+        let WorkFile { account, file } = placed;
+        let is_awaited_there = self.parameters.asks_when_in_doubt()
+            && is_awaited(self, placed)
+            && self.file(account, &file.path).is_some_and(|there| there.transfer == file.transfer)
+            && !self.is_shared_path(account, &file.path)
+            && self.awaits_further_delivery(placed, &run.route);
+        if is_awaited_there {
+            self.follow_handover(run, file, account, None);
+            super::note_place(self, placed);
+        }
+    }
+}
+
+fn set_news(state: &mut State, row: &mut OutcomeWatch, index: usize, news: OnwardNews) {
+    let work = &mut row.succession.handovers[index];
+    if work.news != news {
+        work.news = news;
+        state.note_onward_work(row.file.transfer, work);
+    }
+}
+
+/// Whether a run of the account has the file, or is going to select it.
+fn is_open_in(state: &State, row: &OutcomeWatch, account: &AccountName) -> bool {
+    let mut runs = row.work.runs.keys().filter_map(|run| state.queue.events().get(run));
+    let is_waiting = |one: &WorkFile| one.account == *account && is_awaited(state, one);
+    let may_wait = !row.work.is_delivered && !state.gate.has_bar(row.file.transfer);
+    (may_wait && row.work.places.iter().any(is_waiting)) || runs.any(|run| run.account == *account)
+}
+
+/// The end of the work in an account. It must not depend on whether the transfer log still has the file's row.
+fn result_in(state: &State, row: &OutcomeWatch, account: &AccountName) -> OnwardNews {
+    let file = row.file.transfer;
+    row.succession.results.get(account).copied().unwrap_or_else(|| {
+        if state.is_delivered_by(file, account) {
+            OnwardNews::Delivered
+        } else if state.gate.is_refused(file) {
+            OnwardNews::Rejected
+        } else {
+            OnwardNews::Lost
+        }
+    })
+}
+
+/// An end without a delivery keeps its day and its kind, until a run takes the file again.
+fn with_result(known: OnwardNews, result: OnwardNews) -> OnwardNews {
+    let is_loss = |news| matches!(news, OnwardNews::Rejected | OnwardNews::Lost);
+    if is_loss(known) && is_loss(result) { known } else { result }
+}
+
+/// Brings the news of the row's handovers up to date. A successor with a row of its own reports by itself.
+pub(super) fn follow_receivers(state: &mut State, row: &mut OutcomeWatch) {
+    for index in (0..row.succession.handovers.len()).rev() {
+        let work = &row.succession.handovers[index];
+        let beyond = row.news_beyond(&work.receiver, index + 1);
+        let news = match work.successor {
+            _ if work.news == OnwardNews::Delivered => continue,
+            None if is_open_in(state, row, &work.receiver) => {
+                // An earlier run may only have made a backup.
+                let receiver = work.receiver.clone();
+                row.succession.results.retain(|account, news| *account != receiver || *news != OnwardNews::Delivered);
+                OnwardNews::Open
+            }
+            None if row.work.is_delivered
+                && work.news == OnwardNews::Open
+                && has_stayed(state, row, &work.receiver) =>
+            {
+                beyond.unwrap_or(OnwardNews::Delivered)
+            }
+            None => with_result(work.news, beyond.unwrap_or_else(|| result_in(state, row, &work.receiver))),
+            Some(own) if work.news != OnwardNews::Open || watches_of(state, own).next().is_some() => continue,
+            Some(own) if row.is_accepted() || state.is_delivered_by(own, &work.receiver) => OnwardNews::Delivered,
+            Some(own) if state.is_owed(own) => continue,
+            Some(own) if state.transfer(own).is_some() && !crate::gate::may_have_arrived(state, own) => {
+                OnwardNews::Lost
+            }
+            Some(_) => OnwardNews::Unknown,
+        };
+        set_news(state, row, index, news);
+    }
+}
+
+/// Whether the account's schedule still finds the file, as one with `repeats` does after its delivery.
+fn has_stayed(state: &State, row: &OutcomeWatch, account: &AccountName) -> bool {
+    row.work.places.iter().any(|one| one.account == *account && is_awaited(state, one))
+}
+
+/// Nobody can follow the file of a removed account, so its open handovers count as they are.
+pub(super) fn stop_following(state: &mut State, row: &mut OutcomeWatch) {
+    for index in 0..row.succession.handovers.len() {
+        if row.succession.handovers[index].news == OnwardNews::Open {
+            set_news(state, row, index, OnwardNews::Delivered);
+        }
+    }
+}
+
+/// Passes the state of a successor on to the row of its sender.
+pub(super) fn note_news_of_successor(
+    state: &mut State,
+    sender: &mut OutcomeWatch,
+    successor: &OutcomeWatch,
+    end: Option<FileOutcome>,
+) {
+    let own = successor.file.transfer;
+    let Some(index) = sender.succession.handovers.iter().position(|work| work.successor == Some(own)) else { return };
+    let news = match end {
+        Some(FileOutcome::Accepted) => OnwardNews::Delivered,
+        _ if state.is_owed(own) || (end.is_none() && !has_no_prospect(state, successor)) => OnwardNews::Open,
+        Some(FileOutcome::Rejected | FileOutcome::Duplicate) => OnwardNews::Rejected,
+        _ => successor
+            .news_beyond(&successor.account, 0)
+            .unwrap_or_else(|| result_in(state, successor, &successor.account)),
+    };
+    let known = sender.succession.handovers[index].news;
+    set_news(state, sender, index, with_result(known, news));
+}

@@ -1,0 +1,127 @@
+//! Deliveries to an account whose own runs take the file further. A report counts them only when that account has finished, so that
+//! a sender's day does not close over a payment that is lost there.
+
+use std::collections::BTreeMap;
+
+use super::addressee::Addressee;
+use super::fact::{ClosureKind, Fact, FactKind};
+use super::ledger::FileLedger;
+use super::obligation::{Discharge, Obligation};
+use super::recording::{is_recording, record};
+use crate::ids::TransferId;
+use crate::names::AccountName;
+use crate::outcomes::{OnwardNews, OnwardWork};
+use crate::state::State;
+use crate::transfers::{self, MarkChange, Transfer, TransferState, Undelivered};
+
+/// The latest news of one handover.
+struct Progress<'a> {
+    work: &'a OnwardWork,
+    at_ms: u64,
+    /// The time at which the work has continued after an end.
+    reopened_ms: Option<u64>,
+}
+
+fn progress_before(facts: &[Fact], until_ms: u64) -> impl Iterator<Item = Progress<'_>> {
+    let mut latest = BTreeMap::<_, Progress<'_>>::new();
+    for fact in facts.iter().take_while(|fact| fact.at_ms < until_ms) {
+        match &fact.kind {
+            FactKind::Onward(work) => {
+                let key = (work.run, &work.receiver, work.successor);
+                let reopened_ms = latest.get(&key).and_then(|former| match former.work.news {
+                    OnwardNews::Open => former.reopened_ms,
+                    _ => Some(fact.at_ms),
+                });
+                latest.insert(key, Progress { work, at_ms: fact.at_ms, reopened_ms });
+            }
+            FactKind::Truncated { .. } => latest.retain(|_, one| one.work.news != OnwardNews::Open),
+            _ => {}
+        }
+    }
+    latest.into_values()
+}
+
+impl Obligation<'_> {
+    fn is_handover(&self, work: &OnwardWork) -> bool {
+        self.run() == Some(work.run)
+            && matches!(self.destination, Addressee::Account(name) if name == work.receiver.as_str())
+    }
+
+    /// `parts` has one entry for each file that the receiver has got.
+    fn defer_to(&mut self, parts: &[&Progress<'_>]) {
+        let has = |news| parts.iter().any(|part| part.work.news == news);
+        let last_ms = parts.iter().map(|part| part.at_ms).fold(self.changed_ms(), u64::max);
+        let discharge = if has(OnwardNews::Unknown) {
+            Discharge::Ended(ClosureKind::Discarded, "the receiving account has given up its delivery")
+        } else if has(OnwardNews::Rejected) {
+            Discharge::Ended(ClosureKind::Rejected, "the file was rejected or discarded in the receiving account")
+        } else if has(OnwardNews::Lost) {
+            let reason = "the file was deleted or overwritten in the receiving account, or no run there takes it";
+            Discharge::Ended(ClosureKind::Deleted, reason)
+        } else {
+            Discharge::Delivered
+        };
+
+        self.is_handed_on = true;
+        self.status = None;
+        self.opened_ms = parts.iter().map(|part| part.reopened_ms).fold(self.opened_ms, Option::max);
+        self.has_arrival = has(OnwardNews::Delivered);
+        self.is_doubted = has(OnwardNews::Unknown);
+        self.end = (!has(OnwardNews::Open)).then_some((last_ms, discharge));
+    }
+}
+
+impl FileLedger<'_> {
+    /// Only reports call this. For the gate, the receiving account has the file.
+    pub(super) fn defer_to_receivers(&mut self, facts: &[Fact], until_ms: u64) {
+        let all: Vec<_> = progress_before(facts, until_ms).collect();
+        let is_first_copy = |one: &&mut Obligation<'_>| one.is_delivered() && !one.is_repetition;
+        for one in self.obligations.iter_mut().filter(is_first_copy).filter(|one| one.opened_ms.is_some()) {
+            let parts: Vec<_> = all.iter().filter(|part| one.is_handover(part.work)).collect();
+            if !parts.is_empty() {
+                one.defer_to(&parts);
+            }
+        }
+    }
+}
+
+impl Transfer {
+    /// The handovers whose receivers have yet to finish.
+    pub(crate) fn open_handovers(&self) -> impl Iterator<Item = &OnwardWork> {
+        progress_before(self.facts(), u64::MAX).map(|one| one.work).filter(|work| work.news == OnwardNews::Open)
+    }
+
+    pub(super) fn news_of(&self, work: &OnwardWork) -> Option<OnwardNews> {
+        self.facts().iter().rev().find_map(|fact| match &fact.kind {
+            FactKind::Onward(known) if known.is_same_handover(work) => Some(known.news),
+            _ => None,
+        })
+    }
+}
+
+impl State {
+    pub(crate) fn note_onward_work(&mut self, file: TransferId, work: &OnwardWork) {
+        if !is_recording(self) {
+            return;
+        }
+        record(self, vec![(vec![file], FactKind::Onward(Box::new(work.clone())))]);
+        let has_gone_nowhere_else = |row: &Transfer| {
+            let obligations = FileLedger::of(row.facts(), u64::MAX).obligations;
+            row.mark().is_none()
+                && row.standing().state == TransferState::Processed
+                && obligations.iter().all(|one| one.is_handover(work) || !(one.is_open() || one.is_delivered()))
+        };
+        let is_lost = work.news == OnwardNews::Lost && work.successor.is_none() && self.gate.is_guarded(file);
+        if is_lost && self.transfer(file).is_some_and(has_gone_nowhere_else) {
+            transfers::change_mark(self, file, MarkChange::Set(Undelivered::Gone));
+        }
+    }
+
+    /// Whether the file's row shows that the account's runs have made all their deliveries, as after a restore of late files.
+    pub(crate) fn is_delivered_by(&self, file: TransferId, account: &AccountName) -> bool {
+        let Some(row) = self.transfer(file) else { return false };
+        let mut obligations = FileLedger::of(row.facts(), u64::MAX).obligations;
+        obligations.retain(|one| one.account.unwrap_or(&row.account) == account && !one.is_void());
+        !obligations.is_empty() && obligations.iter().all(Obligation::is_delivered)
+    }
+}

@@ -1,0 +1,122 @@
+//! Payments that another account delivers.
+
+use flotilla_model::outcomes::FileOutcome::{Accepted, Failed};
+
+use super::later_runs::{
+    DELIVERED, ENDED, OPEN, guard, is_skipped, remove, report, reported, run_with, schedule, upload,
+};
+use super::*;
+use crate::folders::relocate;
+use crate::holds::{holds, reject, release};
+use crate::outcomes::{answer_route, answered};
+
+/// The account `b` has guarded a payment, and has published it to the folder `in` of `a`.
+fn handed_over(mut state: State, starts_route: bool) -> State {
+    set_when_in_doubt(&mut state, "ask");
+    let publishing = route("b", "file.received", guarded_with(action(ActionKind::Publish)));
+    apply(&mut state, [publishing, stored("b", "pay", 1, 1)]);
+    let id = claimed(&mut state, 1, 1)[0];
+    guard(&mut state, id);
+    let incarnation = state.partners.accounts().get(&name("a")).unwrap().incarnation();
+    let file = PublishedFile { position: 0, account: name("a"), incarnation, path: path("in/pay"), replaces: false };
+    change(&mut state, id, RunChange::Publish { files: vec![file], starts_route });
+    ended(&mut state, id, WorkEnd::Done);
+    state
+}
+
+fn awaiting_schedule(is_answered: bool) -> State {
+    let mut state = cluster(vec![Step::CHECKSUM]);
+    apply(&mut state, [schedule("in", vec![send()])]);
+    apply(&mut state, is_answered.then(|| answer_route("b")));
+    handed_over(state, false)
+}
+
+fn pay(state: &mut State, file: &str) {
+    let id = run_with(state, file);
+    assert_eq!(reported(state), OPEN);
+    assert!(deliver(state, id));
+}
+
+#[test]
+fn a_payment_is_open_until_the_schedule_of_its_receiver_has_sent_it() {
+    for is_answered in [false, true] {
+        let mut state = awaiting_schedule(is_answered);
+        apply(&mut state, [relocate("a", "in/pay", "in/other")]);
+        assert_eq!(reported(&state), OPEN);
+        assert!(upload(&state).awaits_run() && upload(&state).is_owed());
+
+        pay(&mut state, "in/other");
+        assert_eq!(reported(&state), DELIVERED);
+        assert!(!upload(&state).awaits_run() && !upload(&state).is_owed());
+        assert_eq!(answered(&mut state), Vec::from_iter(is_answered.then_some(Accepted)));
+    }
+}
+
+#[test]
+fn a_payment_that_its_receiver_loses_is_listed() {
+    for loss in [remove("a", "in/pay"), relocate("a", "in/pay", "away/pay")] {
+        let mut state = awaiting_schedule(true);
+        apply(&mut state, [loss.clone()]);
+        passes(&mut state, 61_000);
+        assert_eq!(reported(&state), ENDED, "{loss:?}");
+        assert!(is_skipped(&state) && !report(&state).exceptions[0].misleads_sender());
+        assert_eq!(answered(&mut state), [Failed]);
+    }
+}
+
+#[test]
+fn a_payment_that_its_receiver_puts_back_is_delivered_after_all() {
+    let mut state = awaiting_schedule(false);
+    apply(&mut state, [relocate("a", "in/pay", "away/pay")]);
+    passes(&mut state, 61_000);
+    apply(&mut state, [relocate("a", "away/pay", "in/pay")]);
+    pay(&mut state, "in/pay");
+    assert_eq!(reported(&state), DELIVERED);
+    assert!(!is_skipped(&state));
+}
+
+#[test]
+fn the_report_of_a_sender_follows_the_route_of_its_receiver() {
+    for is_released in [true, false] {
+        let mut state = handed_over(cluster(vec![action(ActionKind::Hold), send()]), true);
+        let run = claimed(&mut state, 1, 1)[0];
+        holds(&mut state, run, "large");
+        assert_eq!(reported(&state), OPEN);
+
+        if is_released {
+            apply(&mut state, [release(run, 1)]);
+            claimed(&mut state, 1, 1);
+            assert!(deliver(&mut state, run));
+        } else {
+            apply(&mut state, [reject(run, 1)]);
+            assert_eq!(report(&state).exceptions[0].kind.name(), "rejected");
+        }
+        assert_eq!(reported(&state), if is_released { DELIVERED } else { ENDED });
+    }
+}
+
+#[test]
+fn a_file_that_no_run_of_its_receiver_awaits_is_delivered() {
+    assert_eq!(reported(&handed_over(cluster(vec![Step::CHECKSUM]), false)), DELIVERED);
+}
+
+#[test]
+fn the_wait_for_a_receiver_keeps_its_encoding() {
+    let mut sample = crate::snapshots::golden_state("snapshot-v42-onward.bin", &awaiting_schedule(false));
+    pay(&mut sample, "in/pay");
+    assert_eq!(reported(&sample), DELIVERED);
+}
+
+#[test]
+fn a_backup_in_the_receiving_account_does_not_stand_for_a_payment_that_was_given_up() {
+    let mut state = cluster(vec![Step::CHECKSUM]);
+    apply(&mut state, [crate::automation::service("other")]);
+    apply(&mut state, [schedule("in", vec![step(ActionKind::Send, r#""site":"other""#), send()])]);
+    let mut state = handed_over(state, false);
+    let id = run_with(&mut state, "in/pay");
+    change(&mut state, id, RunChange::Deliveries { files: vec![(0, DeliveryState::Delivered)] });
+    apply(&mut state, [remove("a", "in/pay")]);
+    ended(&mut state, id, failed());
+    apply(&mut state, [operate(id, EventAction::Discard)]);
+    assert!(report(&state).has_unknown_outcomes(), "{:?}", report(&state));
+}
