@@ -198,12 +198,12 @@ async fn next_archive(folder: &Path, newest: Option<&Path>) -> PathBuf {
 }
 
 /// A restore of the folder takes its last archive, which must not be that of a test copy or of an unrelated cluster.
-fn check_owner(folder: &BackupFolder, begun: &BackupPermission) -> Result<()> {
+fn check_owner(folder: &BackupFolder, begun: &BackupPermission, password: Option<&Password>) -> Result<()> {
     let (Some(newest), Some(continued)) = (&folder.newest_beginning, &begun.continued_clusters) else { return Ok(()) };
     let is_own =
         |archive: &Beginning| archive.cluster_id == begun.cluster_id || continued.contains(&archive.cluster_id);
     ensure!(
-        is_own(newest) || folder.oldest_beginning.as_ref().is_some_and(is_own),
+        is_own(newest) || folder.has_archive(password, is_own),
         "the folder has the backups of another cluster, {} ({}), and a restore would take this backup in their place: use another folder",
         newest.cluster_name,
         newest.cluster_id
@@ -220,7 +220,7 @@ async fn back_up<W: Write + Send + 'static>(
 ) -> Result<(BackupSummary, W)> {
     let begun = begin(&client).await?;
     let mut warnings = password_warnings(&begun, password.is_some(), arguments.no_archive_password)?;
-    folder.map_or(Ok(()), |folder| check_owner(folder, &begun))?;
+    folder.map_or(Ok(()), |folder| check_owner(folder, &begun, password.as_deref()))?;
     let earlier = folder.and_then(|folder| folder.newest_beginning.as_ref());
     if let Some(other) = earlier.filter(|earlier| earlier.cluster_id != begun.cluster_id) {
         warnings.push(format!(

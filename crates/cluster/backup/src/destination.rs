@@ -16,8 +16,6 @@ pub struct BackupFolder {
     pub newest: Option<PathBuf>,
     /// The first part of that archive, if it can be read.
     pub newest_beginning: Option<Beginning>,
-    /// The first part of the archive that has begun the folder.
-    pub oldest_beginning: Option<Beginning>,
     _lock: File,
 }
 
@@ -37,11 +35,15 @@ impl BackupFolder {
         if is_locked {
             remove_unfinished(path);
         }
-        let mut all = archives(path)?;
-        let newest = all.pop();
-        let oldest_beginning = all.first().and_then(|archive| beginning_of(archive, password));
+        let newest = archives(path)?.pop();
         let newest_beginning = newest.as_deref().and_then(|archive| beginning_of(archive, password));
-        Ok(Self { path: path.to_owned(), newest, newest_beginning, oldest_beginning, _lock: lock })
+        Ok(Self { path: path.to_owned(), newest, newest_beginning, _lock: lock })
+    }
+
+    /// Reads the first parts of the archives, the newest first, until one matches.
+    pub fn has_archive(&self, password: Option<&Password>, matches: impl Fn(&Beginning) -> bool) -> bool {
+        let all = archives(&self.path).unwrap_or_default();
+        all.iter().rev().filter_map(|archive| beginning_of(archive, password)).any(|beginning| matches(&beginning))
     }
 }
 
