@@ -52,14 +52,19 @@ pub(crate) fn may_be_cut(row: &Row, column: usize) -> bool {
     row.loose_delimiter == Some(b',') && !row.quoted.iter().any(|at| (column..=column + 1).contains(at))
 }
 
-/// Units that are no code of three capitals.
-const UNIT_WORDS: &str = "eur euro euros usd gbp chf kr zł kč ft lei fr rs cr dr";
+/// The usual currencies, and the marks for credit and debit.
+const UNIT_WORDS: &str = "eur euro euros usd gbp chf sek nok dkk pln czk kr zł kč ft lei fr rs cr dr";
 
 /// Whether the text behind a number is a sign or a currency, unlike that in `101A` or `221 High`.
+fn is_known_unit(rest: &str) -> bool {
+    let word = rest.trim_matches(['-', '+', ' ', '\u{a0}', '€', '$', '£', '.', '/']).to_lowercase();
+    word.is_empty() || UNIT_WORDS.split(' ').any(|known| known == word)
+}
+
+/// Like [`is_known_unit`], and any three capitals count as a currency.
 fn is_unit(rest: &str) -> bool {
-    let word = rest.trim_matches(['-', '+', ' ', '\u{a0}', '€', '$', '£', '.', '/']);
-    let is_code = word.len() == 3 && word.bytes().all(|byte| byte.is_ascii_uppercase());
-    word.is_empty() || is_code || UNIT_WORDS.split(' ').any(|known| known == word.to_lowercase())
+    let word = rest.trim();
+    is_known_unit(rest) || (word.len() == 3 && word.bytes().all(|byte| byte.is_ascii_uppercase()))
 }
 
 /// The digits at the start of the text, and the rest.
@@ -122,7 +127,7 @@ fn keep_wider(known: &mut Option<Suspect>, row: &Row, shift: Option<usize>) {
 
 fn are_cents(text: &str) -> bool {
     let (digits, rest) = split_digits(text);
-    (1..=2).contains(&digits.len()) && digits != "0" && is_unit(rest)
+    (1..=2).contains(&digits.len()) && digits != "0" && is_known_unit(rest)
 }
 
 /// Whether the row reads like several entries that a pair of stray quotes has joined.
@@ -130,7 +135,9 @@ fn has_several_entries(row: &Row, texts: &[Cow<'_, str>], column: usize) -> bool
     let Some(delimiter) = row.loose_delimiter.filter(|_| row.bytes.contains(&b'\n')).map(char::from) else {
         return false;
     };
-    let whole = texts.join(&delimiter.to_string());
+    // A quoted field can consist of the line break and the next row's start alone, which trimming would cut.
+    let fields: Vec<_> = (0..texts.len()).filter_map(|at| column_of(row, at)).map(String::from_utf8_lossy).collect();
+    let whole = fields.join(&delimiter.to_string());
     let is_entry = |line: &&str| line.split(delimiter).nth(column).is_some_and(|text| is_figure(text.trim()));
     let has_all_columns = |line: &&str| line.split(delimiter).count() == texts.len();
     whole.lines().filter(has_all_columns).filter(is_entry).count() > 1

@@ -1,5 +1,7 @@
 //! The conditions of a login that lie outside `sshd_config`.
 
+use std::collections::BTreeSet;
+
 use super::access::Access;
 use super::access_lists;
 use super::config::Config;
@@ -65,19 +67,37 @@ fn check_start_options(files: &dyn HostFiles) -> Result<(), Obstacle> {
         paths.extend(additions.map(|name| format!("{unit}.d/{name}")));
         paths.push(unit);
     }
-    for path in paths {
+    let mut seen = BTreeSet::new();
+    while let Some(path) = paths.pop() {
+        if !seen.insert(path.clone()) {
+            continue;
+        }
         // The link of an enabled unit leads to the system's own file, which a copy of /etc lacks.
         let read = host::read(files, &path);
         let text = if path.ends_with(".service") { read.ok().flatten() } else { read? }.unwrap_or_default();
-        let mut words =
-            text.lines().filter(|line| host::is_rule(line)).flat_map(|line| line.split([' ', '\t', '"', '\'', '=']));
-        if words.any(|word| word.starts_with("-o") || word.starts_with("-f")) {
-            return undecided(format!(
-                "{path} may start sshd with -o or -f: put these settings into the imported configuration, and remove them from a copy of that file"
-            ));
+        for line in text.lines().filter(|line| host::is_rule(line)) {
+            if line.split([' ', '\t', '"', '\'', '=']).any(is_configuring_option) {
+                return undecided(format!(
+                    "{path} may start sshd with -o or -f: put these settings into the imported configuration, and remove them from a copy of that file"
+                ));
+            }
+            let named = line.trim().strip_prefix("EnvironmentFile=").map(|file| file.trim_start_matches('-'));
+            // Red Hat's policies only choose algorithms.
+            paths.extend(
+                named
+                    .filter(|file| file.starts_with('/') && !file.starts_with("/etc/crypto-policies/"))
+                    .map(str::to_owned),
+            );
         }
     }
     Ok(())
+}
+
+/// Flags without a value may precede the letter, as in `-Df`.
+fn is_configuring_option(word: &str) -> bool {
+    let letters =
+        word.strip_prefix('-').map(|letters| letters.trim_start_matches(|flag| "46DdeGiqRrTtV".contains(flag)));
+    letters.is_some_and(|letters| letters.starts_with(['o', 'f']))
 }
 
 impl<'a> HostConditions<'a> {

@@ -254,7 +254,9 @@ fn a_row_that_may_be_read_in_two_ways_needs_a_decision() {
         ("Ann,10.50,\"first line\nsecond, last\"", false),
         ("Ann,10.50,x\nBob,5.000,y", true),
         ("Ann,10.125,x\nBob,5.000,y", false),
+        ("Ann,10.50,\"\nBob,5000,\"", true),
         ("Ann,10.50,x\nBob,5000,5", true),
+        ("Ann,10.50,x\nBob,1500,12 JAN", false),
         ("Ann,10.50,x\nBob,5000,75 EUR", true),
     ] {
         let mut remarks = RowRemarks::default();

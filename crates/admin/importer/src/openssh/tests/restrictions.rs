@@ -30,7 +30,7 @@ fn unknown_conditions_disable_the_account() {
     for (path, text, reason) in [
         ("/etc/nologin", "", "/etc/nologin"),
         ("/etc/default/ssh", "SSHD_OPTS=\"-o DenyUsers=ann\"", "with -o or -f"),
-        ("/etc/systemd/system/ssh.service.d/a.conf", "ExecStart=/usr/sbin/sshd -D -f /other", "with -o or -f"),
+        ("/etc/systemd/system/ssh.service.d/a.conf", "ExecStart=/usr/sbin/sshd -Df /other", "with -o or -f"),
         ("/etc/hosts.deny", "sshd: .example.org\n", "rule 1 of /etc/hosts.deny"),
         ("/etc/hosts.deny", "->hosts.deny", "more than 40 links"),
         ("/etc/hosts.allow", "ALL: ALL: aclexec /bin/check\n", "hosts.allow"),
@@ -43,6 +43,12 @@ fn unknown_conditions_disable_the_account() {
     ] {
         assert_blocked(&Host::new().with(path, text), "UsePAM yes", reason);
     }
+}
+
+#[test]
+fn start_options_are_found_in_a_file_that_the_unit_names() {
+    let host = Host::new().with("/etc/systemd/system/ssh.service.d/a.conf", "EnvironmentFile=-/etc/local");
+    assert_blocked(&host.with("/etc/local", "SSHD_OPTS='-o DenyUsers=ann'"), "UsePAM yes", "/etc/local may start");
 }
 
 #[test]
