@@ -89,3 +89,29 @@ async fn the_evening_mail_has_the_verdict_and_the_report_and_reaches_no_partner(
     assert_eq!(smtp.mails().len(), 1);
     Ok(())
 }
+
+#[tokio::test]
+async fn a_payment_is_open_until_its_receiver_has_passed_it_on_also_without_its_row() -> Result<()> {
+    let scene = Scene::start(1).await?;
+    scene.run("param set TransferLog.maxRecords 100").await?;
+    for account in ["bank", "hub", "noise"] {
+        scene.partner(account, &[]).await?;
+    }
+    scene.partner("alice", &["guard same=contents", "publish=hub:in", "delete"]).await?;
+    scene
+        .run("schedule add hub pay --every 1h --paused --step 'select folder=in' --step publish=bank --step delete")
+        .await?;
+    let id = scene.upload(0, "alice", "pay.xml", b"10.00".to_vec()).await?;
+    scene.ended(0, id).await?;
+    for number in 0..130 {
+        scene.upload(0, "noise", &number.to_string(), vec![1]).await?;
+    }
+    let command = "reconcile --since 1h --account alice";
+    assert!(scene.refusal(command).await?.contains("open"));
+
+    scene.run("schedule run hub pay").await?;
+    let report = wait_until("the day is closed", DEADLINE, async || Ok(scene.run(command).await.ok())).await?;
+    assert_eq!(report["total"]["delivered_once"]["count"], 1, "{report}");
+    assert_eq!(report["exceptions"], serde_json::json!([]));
+    Ok(())
+}

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::answer_notices::note_answer_end;
+use super::receivers::OnwardNews;
 use super::settling::settle_soon;
 use super::watch::{FileOutcome, OutcomeWatch, watch_of_answer, watches_of};
 use crate::ids::TransferId;
@@ -207,6 +208,9 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
                     only_processes && row.work.runs.get(&event.id) == Some(&true) && !state.gate.has_bar(*file);
                 is_shared || (is_included && (is_past || finished.contains(file)))
             };
+            if is_done && !is_clean_up {
+                row.note_result(&event.account, OnwardNews::Delivered);
+            }
             let route = is_completed.then_some(&*event.route);
             let waits = |one: &WorkFile| is_awaited_after(state, one, route) || is_left_to_schedule(state, event, one);
             let has_open_part = gate::has_waiting_part(state, *file) || in_other_runs.contains(file);
@@ -217,7 +221,9 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
                     && state.awaits_further_delivery(one, &event.route)
             };
             let is_last_run = has_sent && !row.work.places.iter().any(is_passed_on);
-            let is_final = (is_last_run || !row.work.places.iter().any(waits)) && !has_open_part;
+            let is_final = (is_last_run || !row.work.places.iter().any(waits))
+                && !has_open_part
+                && !row.is_open_beside(state, &event.account);
             let is_skipped = state.transfer(*file).is_some_and(|transfer| transfer.marked_as().is_some());
             let is_about_run = row.since_ms == event.created_ms && row.answers.routes.is_empty();
             row.work.is_delivered |= is_done && is_final && !is_skipped && (!is_clean_up || is_about_run);
@@ -323,6 +329,8 @@ pub(crate) fn note_end(state: &mut State, event: &EventRecord, end: EventEnd, fa
 
     let may_have_left =
         if is_completed { !deliveries(state, event).is_empty() } else { may_have_delivered(state, event) };
+    let is_past_deliveries =
+        deliveries(state, event).last().is_some_and(|(last, _)| *last < state.runs.open_step(event));
     let fault = state.runs.run_notes(event.id).and_then(|notes| notes.fault);
     let is_stopped_repetition = end == EventEnd::Cancelled
         && failure.is_none()
@@ -332,9 +340,9 @@ pub(crate) fn note_end(state: &mut State, event: &EventRecord, end: EventEnd, fa
     let left = if is_completed { places_left_by(state, event) } else { BTreeMap::new() };
     for file in watched {
         change(state, &event.account, file, |state, row| {
-            // The file's own run may only have checked it.
-            if may_have_left || event.file().is_none() {
-                row.note_result_of(event, is_completed, may_have_left);
+            let is_given_up = may_have_left && !is_completed && row.work.runs.get(&event.id) == Some(&true);
+            if is_given_up && !is_past_deliveries {
+                row.note_result(&event.account, OnwardNews::Unknown);
             }
             row.work.runs.remove(&event.id);
             if may_have_left {

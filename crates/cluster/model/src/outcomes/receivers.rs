@@ -53,14 +53,19 @@ impl OutcomeWatch {
         self.succession.handovers.iter().any(|work| work.news != OnwardNews::Delivered)
     }
 
-    /// Records how a run that may have passed the file on has ended.
-    pub(super) fn note_result_of(&mut self, run: &EventRecord, is_completed: bool, may_have_left: bool) {
+    /// Whether a receiving account other than this one has the file in a run, or is going to select it.
+    pub(super) fn is_open_beside(&self, state: &State, account: &AccountName) -> bool {
+        let mut open = self.succession.handovers.iter().filter(|work| work.news == OnwardNews::Open);
+        open.any(|work| {
+            work.successor.is_none() && work.receiver != *account && is_open_in(state, self, &work.receiver)
+        })
+    }
+
+    /// Records the end of a run that has passed the file on, or may have.
+    pub(super) fn note_result(&mut self, account: &AccountName, news: OnwardNews) {
         let succession = &mut self.succession;
-        let is_followed = !succession.handovers.is_empty() || !succession.senders.is_empty();
-        let is_included = self.work.runs.get(&run.id) == Some(&true);
-        if is_followed && is_included && (is_completed || may_have_left) {
-            let news = if is_completed { OnwardNews::Delivered } else { OnwardNews::Unknown };
-            succession.results.insert(run.account.clone(), news);
+        if !succession.handovers.is_empty() || !succession.senders.is_empty() {
+            succession.results.insert(account.clone(), news);
         }
     }
 
@@ -156,7 +161,12 @@ fn set_news(state: &mut State, row: &mut OutcomeWatch, index: usize, news: Onwar
 /// Whether a run of the account has the file, or is going to select it.
 fn is_open_in(state: &State, row: &OutcomeWatch, account: &AccountName) -> bool {
     let mut runs = row.work.runs.keys().filter_map(|run| state.queue.events().get(run));
-    let is_waiting = |one: &WorkFile| one.account == *account && is_awaited(state, one);
+    let has_delivered = row.succession.results.get(account) == Some(&OnwardNews::Delivered);
+    let is_waiting = |one: &WorkFile| {
+        one.account == *account
+            && is_awaited(state, one)
+            && (!has_delivered || state.awaits_further_delivery(one, &Route::default()))
+    };
     let may_wait = !row.work.is_delivered && !state.gate.has_bar(row.file.transfer);
     (may_wait && row.work.places.iter().any(is_waiting)) || runs.any(|run| run.account == *account)
 }
@@ -194,12 +204,6 @@ pub(super) fn follow_receivers(state: &mut State, row: &mut OutcomeWatch) {
                 row.succession.results.retain(|account, news| *account != receiver || *news != OnwardNews::Delivered);
                 OnwardNews::Open
             }
-            None if row.work.is_delivered
-                && work.news == OnwardNews::Open
-                && has_stayed(state, row, &work.receiver) =>
-            {
-                beyond.unwrap_or(OnwardNews::Delivered)
-            }
             None => with_result(work.news, beyond.unwrap_or_else(|| result_in(state, row, &work.receiver))),
             Some(own) if work.news != OnwardNews::Open || watches_of(state, own).next().is_some() => continue,
             Some(own) if row.is_accepted() || state.is_delivered_by(own, &work.receiver) => OnwardNews::Delivered,
@@ -211,11 +215,6 @@ pub(super) fn follow_receivers(state: &mut State, row: &mut OutcomeWatch) {
         };
         set_news(state, row, index, news);
     }
-}
-
-/// Whether the account's schedule still finds the file, as one with `repeats` does after its delivery.
-fn has_stayed(state: &State, row: &OutcomeWatch, account: &AccountName) -> bool {
-    row.work.places.iter().any(|one| one.account == *account && is_awaited(state, one))
 }
 
 /// Nobody can follow the file of a removed account, so its open handovers count as they are.

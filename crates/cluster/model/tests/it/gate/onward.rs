@@ -12,16 +12,21 @@ use crate::outcomes::{answer_route, answered};
 
 /// The account `b` has guarded a payment, and has published it to the folder `in` of `a`.
 fn handed_over(mut state: State, starts_route: bool) -> State {
-    set_when_in_doubt(&mut state, "ask");
-    let publishing = route("b", "file.received", guarded_with(action(ActionKind::Publish)));
-    apply(&mut state, [publishing, stored("b", "pay", 1, 1)]);
-    let id = claimed(&mut state, 1, 1)[0];
-    guard(&mut state, id);
-    let incarnation = state.partners.accounts().get(&name("a")).unwrap().incarnation();
-    let file = PublishedFile { position: 0, account: name("a"), incarnation, path: path("in/pay"), replaces: false };
-    change(&mut state, id, RunChange::Publish { files: vec![file], starts_route });
+    let id = publish(&mut state, starts_route);
     ended(&mut state, id, WorkEnd::Done);
     state
+}
+
+fn publish(state: &mut State, starts_route: bool) -> EventId {
+    set_when_in_doubt(state, "ask");
+    let publishing = route("b", "file.received", guarded_with(action(ActionKind::Publish)));
+    apply(state, [publishing, stored("b", "pay", 1, 1)]);
+    let id = claimed(state, 1, 1)[0];
+    guard(state, id);
+    let incarnation = state.partners.accounts().get(&name("a")).unwrap().incarnation();
+    let file = PublishedFile { position: 0, account: name("a"), incarnation, path: path("in/pay"), replaces: false };
+    change(state, id, RunChange::Publish { files: vec![file], starts_route });
+    id
 }
 
 fn awaiting_schedule(is_answered: bool) -> State {
@@ -119,4 +124,17 @@ fn a_backup_in_the_receiving_account_does_not_stand_for_a_payment_that_was_given
     ended(&mut state, id, failed());
     apply(&mut state, [operate(id, EventAction::Discard)]);
     assert!(report(&state).has_unknown_outcomes(), "{:?}", report(&state));
+}
+
+#[test]
+fn a_payment_stays_open_if_its_sender_finishes_while_its_receiver_is_sending() {
+    let mut state = cluster(vec![Step::CHECKSUM]);
+    apply(&mut state, [schedule("in", vec![send()])]);
+    let own = publish(&mut state, false);
+    let id = run_with(&mut state, "in/pay");
+    apply(&mut state, [relocate("a", "in/pay", "sent/pay")]);
+    ended(&mut state, own, WorkEnd::Done);
+    assert_eq!(reported(&state), OPEN);
+    assert!(deliver(&mut state, id));
+    assert_eq!(reported(&state), DELIVERED);
 }
