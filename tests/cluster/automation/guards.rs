@@ -93,3 +93,23 @@ async fn an_archive_that_a_guard_has_compared_unopened_is_not_unpacked_for_a_del
     assert!(scene.paths("host").await?.is_empty());
     Ok(())
 }
+
+#[tokio::test]
+async fn a_guard_after_wait_for_compares_the_payments_and_not_their_triggers() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    scene.partner("host", &[]).await?;
+    let steps = "--step 'when names=*.xml' --step 'read from=xml values=id=Id' --step 'wait-for names={stem}.ok include' \
+        --step 'guard same=contents id={value.id}' --step publish=host --step delete";
+    scene.run(&format!("route set alice {steps}")).await?;
+    for (name, id) in [("monday", 1), ("tuesday", 2), ("again", 1)] {
+        scene.upload(0, "alice", &format!("{name}.ok"), b"ok".to_vec()).await?;
+        let payment = format!("<Pay><Id>{id}</Id><Note>{name}</Note></Pay>");
+        let transfer = scene.upload(0, "alice", &format!("{name}.xml"), payment.into_bytes()).await?;
+        let state = if name == "again" { "Held" } else { "Processed" };
+        scene
+            .wait_for(state, 0, &format!("transfer show {transfer}"), |row: &serde_json::Value| row["state"] == state)
+            .await?;
+    }
+    assert_eq!(scene.paths("host").await?, ["monday.ok", "monday.xml", "tuesday.ok", "tuesday.xml"]);
+    Ok(())
+}

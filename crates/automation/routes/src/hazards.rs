@@ -18,13 +18,18 @@ pub struct RouteUsers<'a> {
 /// The rule that a route breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Hazard {
-    PartialGuard,
+    LateGuard,
+    ConditionalGuard,
+    UncheckedCompanions,
+    GuardBeforeOpening,
     RepeatedDelivery,
     UndeclaredCleanUp,
     LastingTrigger,
     OverwritingPartners,
     ReadableReport,
     RivalFetch,
+    SecondFetch,
+    SharedMarker,
     UnlimitedReceivers,
 }
 
@@ -36,18 +41,18 @@ pub fn route_hazards(state: &State, steps: &[Step], users: RouteUsers<'_>) -> Ve
     let keeps_report = steps.iter().any(|step| step.kind() == "reconcile");
     let partners = users.accounts.iter().filter(|name| keeps_report && !state.settings_of(name).is_logins_only());
     let partners: Vec<_> = partners.cloned().collect();
-    let rivalry = crate::rival_fetches::rivalry(state, steps, users).filter(|_| !is_paused(steps));
+    let rivalries = if is_paused(steps) { Vec::new() } else { crate::rival_fetches::rivalries(state, steps, users) };
+    let rivalries = rivalries.into_iter().map(|(hazard, message)| (hazard, of_kind("fetch", Some(message))));
     let found = [
-        (Hazard::PartialGuard, crate::check_guard_protection(steps).err()),
         (Hazard::RepeatedDelivery, repeated_delivery(steps)),
         (Hazard::UndeclaredCleanUp, undeclared_clean_up(steps)),
         (Hazard::LastingTrigger, crate::setting_warnings::lasting_trigger(steps).filter(|_| delivers(steps))),
         (Hazard::OverwritingPartners, overwriting_partners(state, steps, users)),
         (Hazard::ReadableReport, of_kind("reconcile", crate::exposure::readable_report(state, steps, &partners))),
-        (Hazard::RivalFetch, of_kind("fetch", rivalry)),
         (Hazard::UnlimitedReceivers, crate::receivers::unlimited_receivers(steps).next()),
     ];
-    found.into_iter().filter_map(|(hazard, error)| Some((hazard, error?))).collect()
+    let found = found.into_iter().chain(rivalries).filter_map(|(hazard, error)| Some((hazard, error?)));
+    crate::guarding::guard_hazards(steps).chain(found).collect()
 }
 
 fn delivers(steps: &[Step]) -> bool {
@@ -199,6 +204,10 @@ mod tests {
             ("guard same=contents; send site=a; select names=*.xml; send site=b", Some("deliver them again")),
             ("guard same=contents; select names=*.xml; send site=a; delete", Some("rejected set")),
             ("guard same=contents; wait-for names=x include; send site=a; delete", Some("rejected set")),
+            (
+                "guard same=name; wait-for names=x include; guard same=contents; send site=a; delete",
+                Some("rejected set"),
+            ),
             ("wait-for names=x include; guard same=contents; send site=a; delete", None),
             (
                 "read from=xml values=a=A; when values=a>1; guard same=contents; when; send site=a",

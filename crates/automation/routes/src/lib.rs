@@ -102,7 +102,8 @@ pub use firings::{ScheduleCommand, SchedulePlanner};
 pub use flotilla_model::Reference;
 pub use flotilla_values::Decimal;
 pub use guarding::{
-    check_guard_positions, check_guard_protection, check_guarded_input, guard_check, wait_before_guard,
+    check_guard_positions, check_guard_protection, check_guarded_input, guard_check, spare_companions,
+    wait_before_guard,
 };
 pub use hazards::{Hazard, RouteUsers, overwriting_partners, route_hazards};
 pub use idle_routes::idle_route_warning;

@@ -7,7 +7,7 @@ use flotilla_model::{AccountName, ActionKind, State, Step, routes};
 
 use crate::hazards::is_paused;
 use crate::sharing::includes;
-use crate::{FetchStep, Marker, RouteUsers, StepChange};
+use crate::{FetchStep, Hazard, Marker, RouteUsers, StepChange};
 
 /// The routes of a site that are compared. An `apply` repeats the search for each schedule.
 const COMPARED_MAX: usize = 1000;
@@ -85,15 +85,9 @@ fn both_get_copy(one: &FetchStep, other: &FetchStep) -> bool {
         && (takes_files_of(one, other) || takes_files_of(other, one) || share_names(one, other))
 }
 
-/// Whether the patterns tell partners apart within the name, as `*_ACME_*` and `*_BOLT_*` do.
-fn have_other_marks(own: &str, theirs: &str) -> bool {
-    let mark = |pattern: &str| Some(pattern.split_once('*')?.1.rsplit_once('*')?.0.to_lowercase());
-    mark(own).zip(mark(theirs)).is_some_and(|(own, theirs)| !own.contains(&theirs) && !theirs.contains(&own))
-}
-
 /// A shortest name that matches both patterns, as `pay.csv` matches `pay*` and `*.csv`.
 fn common_name(own: &str, theirs: &str) -> Option<String> {
-    if differs_by_account(own) || differs_by_account(theirs) || have_other_marks(own, theirs) {
+    if differs_by_account(own) || differs_by_account(theirs) {
         return None;
     }
     let left: Vec<_> = own.to_lowercase().chars().collect();
@@ -137,8 +131,10 @@ fn share_names(one: &FetchStep, other: &FetchStep) -> bool {
 /// Whether files of both steps can have the same name before their extensions.
 fn share_stems(one: &FetchStep, other: &FetchStep) -> bool {
     let stem = |pattern: &str| pattern.rsplit_once('.').map_or(pattern, |(stem, _)| stem).to_owned();
-    let overlap =
-        |own: &str, theirs: &str| includes(own, theirs) || includes(theirs, own) || common_name(own, theirs).is_some();
+    let is_taken = |stem: String| !one.exclude.iter().chain(&other.exclude).any(|pattern| includes(pattern, &stem));
+    let overlap = |own: &str, theirs: &str| {
+        includes(own, theirs) || includes(theirs, own) || common_name(own, theirs).is_some_and(is_taken)
+    };
     one.names.is_empty()
         || other.names.is_empty()
         || one.names.iter().any(|own| other.names.iter().any(|theirs| overlap(&stem(own), &stem(theirs))))
@@ -225,36 +221,40 @@ fn has_shared_marker(state: &State, own: &FetchStep, steps: &[Step]) -> bool {
 
 /// A warning about the first such step. It does not name the other account, which may belong to another unit.
 pub fn rival_fetch_warning(state: &State, steps: &[Step], accounts: &[AccountName]) -> Option<String> {
-    rivalry(state, steps, RouteUsers { accounts, is_shared: accounts.len() > 1 })
+    let users = RouteUsers { accounts, is_shared: accounts.len() > 1 };
+    rivalries(state, steps, users).into_iter().next().map(|(_, message)| message)
 }
 
-pub(crate) fn rivalry(state: &State, steps: &[Step], users: RouteUsers<'_>) -> Option<String> {
-    let accounts = users.accounts;
+pub(crate) fn rivalries(state: &State, steps: &[Step], users: RouteUsers<'_>) -> Vec<(Hazard, String)> {
     let own = fetches(steps, &[""]);
+    let mut found = Vec::new();
     if let Some(step) = own.iter().find(|step| has_rival(state, step, users)) {
-        return Some(format!(
+        let message = format!(
             "several accounts fetch the same files from {}, and the first to remove a file takes it from the others: \
-             separate them with folder, names or exclude",
+             separate them with folder or names, or exclude the names of the others",
             step.site
-        ));
+        );
+        found.push((Hazard::RivalFetch, message));
     }
-    if let Some(step) = own.iter().find(|step| has_second_copy(state, step, steps, accounts)) {
-        return Some(format!(
+    if let Some(step) = own.iter().find(|step| has_second_copy(state, step, steps, users.accounts)) {
+        let message = format!(
             "several steps of one account fetch overlapping folders from {}, so a file can arrive twice: \
              separate them with folder, names or exclude",
             step.site
-        ));
+        );
+        found.push((Hazard::SecondFetch, message));
     }
-    let step = own
-        .iter()
-        .filter(|step| step.marker.is_some() || removes(step))
-        .find(|step| has_shared_marker(state, step, steps))?;
-    Some(format!(
-        "several steps use {} at {}, and the first to remove it leaves the files of the others behind: \
-         fetch all files of a marker in one step, and exclude it from the others",
-        step.marker.as_deref().map_or_else(|| "a marker".to_owned(), |marker| format!("the marker {marker}")),
-        step.site
-    ))
+    let mut with_markers = own.iter().filter(|step| step.marker.is_some() || removes(step));
+    if let Some(step) = with_markers.find(|step| has_shared_marker(state, step, steps)) {
+        let message = format!(
+            "several steps use {} at {}, and the first to remove it leaves the files of the others behind: \
+             fetch all files of a marker in one step, and exclude it from the others",
+            step.marker.as_deref().map_or_else(|| "a marker".to_owned(), |marker| format!("the marker {marker}")),
+            step.site
+        );
+        found.push((Hazard::SharedMarker, message));
+    }
+    found
 }
 
 #[cfg(test)]
@@ -330,7 +330,8 @@ mod tests {
     #[test]
     fn neighbours_that_cannot_meet_get_no_warning() {
         for (first, second) in [
-            ("names=*_ACME_*.csv deletes", "names=*_BOLT_*.csv deletes"),
+            ("names=*_ACME_*.csv deletes", "names=*_BOLT_*.csv exclude=*_ACME_* deletes"),
+            ("names=*_A_*.csv marker={stem}.ok deletes", "names=*_B_*.csv exclude=*_A_* marker={stem}.ok deletes"),
             ("folder=d recursive move_to=d/done", "folder=d/done"),
             ("names=a_*.csv marker={stem}.ok deletes", "names=b_*.csv marker={stem}.ok deletes"),
         ] {

@@ -7,13 +7,14 @@ mod position;
 #[cfg(test)]
 mod tests;
 
-use flotilla_model::{GuardCheck, GuardedFile, NumberRange, State};
+use flotilla_model::{EventRecord, GuardCheck, GuardedFile, NumberRange, State, WorkFile};
 
 use crate::plain_words::{ComparedValue, ValueMismatch};
 use crate::{Decimal, GuardStep, Placeholders};
 pub(crate) use cut_off::CutOff;
 pub(crate) use members::check_members;
 pub use order::wait_before_guard;
+pub(crate) use position::guard_hazards;
 pub(crate) use position::is_duplicate_guard;
 pub use position::{check_guard_positions, check_guard_protection, check_guarded_input};
 
@@ -100,6 +101,25 @@ impl Examination<'_> {
             None => step.has_series().then(String::new),
         };
         GuardedFile { id, series, number: step.sequence.as_ref().and_then(|template| self.number(template)) }
+    }
+}
+
+/// Values that were read before `wait-for` describe the file that has started the run. The other files of its set only inherit them,
+/// and must not count as its duplicates.
+pub fn spare_companions(check: &mut GuardCheck, run: &EventRecord, files: &[WorkFile]) {
+    let Some((own, inclusion)) = run.file().zip(run.route.last_inclusion()) else { return };
+    let later = &run.route.steps[inclusion..];
+    let mut before_guard = later.iter().take(later.iter().rposition(|step| step.kind() == "guard").unwrap_or(0));
+    if before_guard.any(|step| step.kind() == "read") {
+        return;
+    }
+    let is_own = |one: &WorkFile| one.file.transfer == own.transfer;
+    let Some(starter) = files.iter().position(is_own).and_then(|index| check.files.get(index)).cloned() else { return };
+    for (companion, _) in check.files.iter_mut().zip(files).filter(|(_, one)| !is_own(one)) {
+        companion.id.take_if(|id| starter.id.as_ref() == Some(id));
+        if companion.series == starter.series && companion.number == starter.number {
+            companion.number = None;
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use flotilla_model::{EventRecord, FilePath, State, Step, WorkFile, routes};
 
-use crate::{GuardStep, OrderError, StepChange};
+use crate::{GuardStep, Hazard, OrderError, StepChange};
 
 pub fn check_guard_positions(steps: &[Step]) -> Result<(), OrderError> {
     let steps = normal_steps(steps);
@@ -26,7 +26,21 @@ pub fn check_guard_positions(steps: &[Step]) -> Result<(), OrderError> {
 
 /// Finds a guard that protects only some deliveries. A cluster that asks when in doubt refuses such a route, and the others warn of it.
 pub fn check_guard_protection(steps: &[Step]) -> Result<(), OrderError> {
+    guard_hazards(steps).next().map_or(Ok(()), |(_, error)| Err(error))
+}
+
+pub(crate) fn guard_hazards(steps: &[Step]) -> impl Iterator<Item = (Hazard, OrderError)> {
     let steps = normal_steps(steps);
+    let checks = [
+        (Hazard::LateGuard, check_late_guard(steps)),
+        (Hazard::ConditionalGuard, check_conditional_guards(steps)),
+        (Hazard::UncheckedCompanions, check_companions(steps)),
+        (Hazard::GuardBeforeOpening, check_openings(steps)),
+    ];
+    checks.into_iter().filter_map(|(hazard, result)| Some((hazard, result.err()?)))
+}
+
+fn check_late_guard(steps: &[Step]) -> Result<(), OrderError> {
     let first_guard =
         steps.iter().position(is_duplicate_guard).or_else(|| steps.iter().position(|step| step.kind() == "guard"));
     // A copy or a program before the guard may be a backup or a validation, if a delivery follows.
@@ -42,8 +56,10 @@ pub fn check_guard_protection(steps: &[Step]) -> Result<(), OrderError> {
         );
         return Err(OrderError::at(guard, message));
     }
+    Ok(())
+}
 
-    check_conditional_guards(steps)?;
+fn check_companions(steps: &[Step]) -> Result<(), OrderError> {
     for (position, step) in steps.iter().enumerate() {
         let later = &steps[position + 1..];
         if let Some(kind) = unchecked_companions(later).filter(|kind| stops_set(step, kind)) {
@@ -54,6 +70,13 @@ pub fn check_guard_protection(steps: &[Step]) -> Result<(), OrderError> {
             );
             return Err(OrderError::at(position, message));
         }
+    }
+    Ok(())
+}
+
+fn check_openings(steps: &[Step]) -> Result<(), OrderError> {
+    for (position, step) in steps.iter().enumerate() {
+        let later = &steps[position + 1..];
         if guard_of(step).is_some_and(|guard| guard.compares("contents"))
             && let Some(kind) = unguarded_opening(later)
         {
@@ -92,7 +115,7 @@ fn stops_set(step: &Step, adding_kind: &str) -> bool {
     step.kind() == "guard" || (step.kind() == "hold" && adding_kind != "select")
 }
 
-/// The kind of a step that brings further files to the next delivery, if no guard or hold lies between the two.
+/// The kind of a step that brings further files to the next delivery, which a guard or a hold before it cannot stop.
 fn unchecked_companions(later: &[Step]) -> Option<&'static str> {
     let adds_files = |step: &Step| match StepChange::of(step) {
         Some(StepChange::WaitFor(wait)) => wait.include,
@@ -100,8 +123,10 @@ fn unchecked_companions(later: &[Step]) -> Option<&'static str> {
     };
     let before = &later[..later.iter().position(Step::passes_file_on)?];
     let added = before.iter().rposition(adds_files)?;
-    let is_checked = before[added..].iter().any(|step| matches!(step.kind(), "guard" | "hold"));
-    (!is_checked).then(|| before[added].kind())
+    // A later guard passes the leftovers of a set, unless they are duplicates themselves. Selected files belong to no set.
+    let kind = before[added].kind();
+    let is_checked = kind == "select" && before[added..].iter().any(|step| matches!(step.kind(), "guard" | "hold"));
+    (!is_checked).then_some(kind)
 }
 
 /// Refuses to unpack or decrypt a file that another route's guard has compared only in its closed form.
@@ -117,7 +142,7 @@ pub fn check_guarded_input(
     // A stored route with a misplaced guard of its own keeps running.
     if compared.peek().is_none()
         || compares_files(later)
-        || check_guard_positions(steps).and(check_guard_protection(steps)).is_err()
+        || check_guard_positions(steps).and(check_late_guard(steps)).and(check_openings(steps)).is_err()
     {
         return Ok(());
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use flotilla_clock::now_ms;
 use flotilla_model::guards::{ExactComparison, ExactSearch, Lookalikes};
 use flotilla_model::{EventRecord, FileSubject, GuardCheck, Rejection, RunChange, Sha256, State, TransferId, guards};
-use flotilla_routes::{GuardStep, Placeholders, SendWait, guard_check, wait_before_guard};
+use flotilla_routes::{GuardStep, Placeholders, SendWait, guard_check, spare_companions, wait_before_guard};
 use flotilla_sites::Source;
 use futures::StreamExt;
 use ring::digest::{Context, SHA256};
@@ -36,7 +36,8 @@ fn prepared(
     step: &GuardStep,
     values: &Placeholders<'_>,
 ) -> (GuardCheck, Option<SendWait>, Vec<String>) {
-    let check = guard_check(state, step, values, now_ms());
+    let mut check = guard_check(state, step, values, now_ms());
+    spare_companions(&mut check, event, values.files);
     let wait = wait_before_guard(state, event, &check);
     let blind_spots = guards::blind_spots(state, event, &check);
     (check, wait, blind_spots)

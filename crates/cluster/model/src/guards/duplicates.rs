@@ -26,6 +26,16 @@ pub(super) struct EarlierFiles {
 }
 
 impl Judgement<'_> {
+    /// Whether `wait-for` has added the file, and it has only a word such as `ok`.
+    fn is_trigger(&self, index: usize) -> bool {
+        const TRIGGER_BYTES_MAX: u64 = 8;
+        let file = &self.files[index].file;
+        file.length <= TRIGGER_BYTES_MAX
+            && self.event.file().is_some_and(|own| own.transfer != file.transfer && own.length > TRIGGER_BYTES_MAX)
+            && self.event.route.last_inclusion().is_some()
+            && self.state.formats().has(crate::Feature::BalancedDays)
+    }
+
     pub(super) fn find_duplicates(&mut self, index: usize) {
         let check = self.check;
         let files = self.files;
@@ -33,7 +43,8 @@ impl Judgement<'_> {
         let name = check.compares_names.then(|| comparable(file.path.file_name()));
         let id = check.files[index].id.as_deref();
         // Empty files, such as triggers, are all alike.
-        let contents = (check.compares_contents && file.length > 0).then_some(file.sha256.0.as_slice());
+        let contents =
+            (check.compares_contents && file.length > 0 && !self.is_trigger(index)).then_some(file.sha256.0.as_slice());
         let values = [
             (Likeness::Contents, contents),
             (Likeness::Name, name.as_deref().map(str::as_bytes)),

@@ -193,6 +193,13 @@ impl Route {
         }
     }
 
+    /// The position of the last `wait-for` that adds the files which it finds to the run.
+    pub fn last_inclusion(&self) -> Option<usize> {
+        self.steps.iter().rposition(
+            |step| matches!(step, Step::Action { kind: ActionKind::WaitFor, settings } if Reach::of(settings).include),
+        )
+    }
+
     /// Whether a `select` or a `wait-for` finds the file, for whatever purpose but a clean-up.
     pub(crate) fn looks_for(&self, path: &FilePath) -> bool {
         self.reach_of(path, |_| true).is_some() && !self.only_takes_old_files()
