@@ -133,7 +133,8 @@ async fn one_command_brings_the_late_files_back_and_repeats_no_delivery() -> Res
     let asks_again = |page: &Value| page["items"][0]["doubtful_step"] == 1;
     scene.wait_for("its webhook waits too", NEW, "queue list --state outcome-unknown", asks_again).await?;
     let held = run_on(&scene, NEW, "queue list --state outcome-unknown").await?;
-    run_on(&scene, NEW, &format!("queue resolve {} --do-it-again", held["items"][0]["id"])).await?;
+    let event = &held["items"][0];
+    run_on(&scene, NEW, &format!("queue resolve {} --do-it-again --attempt {}", event["id"], event["attempt"])).await?;
     let is_empty = |page: &Value| page["items"].as_array().is_some_and(Vec::is_empty);
     scene.wait_for("the queue is empty", NEW, "queue list", is_empty).await?;
     let at_bank: Vec<_> = std::fs::read_dir(bank.path())?.map(|entry| Ok(entry?.file_name())).collect::<Result<_>>()?;
