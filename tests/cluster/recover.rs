@@ -96,6 +96,14 @@ fn everything(path: &Path) -> Result<BTreeMap<PathBuf, (u32, [i64; 4])>> {
     Ok(found)
 }
 
+/// Like [`everything`], without the notes that a recovery leaves for later ones.
+fn without_notes(folder: &Path) -> Result<BTreeMap<PathBuf, (u32, [i64; 4])>> {
+    let is_note = |name: &str| name == "late-files.json" || name.starts_with("restored-counters-");
+    let mut found = everything(folder)?;
+    found.retain(|path, _| path != folder && !path.file_name().is_some_and(|name| is_note(&name.to_string_lossy())));
+    Ok(found)
+}
+
 fn body(length: usize) -> Vec<u8> {
     (0..length).map(|at| (at % 251) as u8).collect()
 }
@@ -149,7 +157,7 @@ async fn the_last_surviving_node_of_three_becomes_a_new_cluster() -> Result<()> 
     scene.cluster.nodes[0].kill()?;
     fs::remove_file(stored(&attempt.old, ABSENT_BYTES)?)?;
     fs::write(stored(&attempt.old, DAMAGED_BYTES)?, vec![7; stored_length(DAMAGED_BYTES)])?;
-    let before = everything(&attempt.old)?;
+    let before = without_notes(&attempt.old)?;
 
     let others = [1, 2].map(|index| scene.cluster.nodes[index].dir.clone());
     let with_others =
@@ -160,7 +168,8 @@ async fn the_last_surviving_node_of_three_becomes_a_new_cluster() -> Result<()> 
     let findings = attempt.findings(&["--yes"])?;
     assert_eq!(missing(&findings), json!([["absent", "file", "absent"], ["damaged", "file", "damaged"]]));
     assert_eq!(serde_json::from_slice::<Value>(&fs::read(attempt.new.join("recovery.json"))?)?, findings);
-    assert_eq!(everything(&attempt.old)?, before);
+    assert_eq!(without_notes(&attempt.old)?, before);
+    assert!(attempt.old.join("late-files.json").exists(), "a later restore of late files must know of this recovery");
     assert!(attempt.new.join("original.json").exists(), "the first start asks the original again");
     finds_small_files_in_the_log(&attempt)?;
 
@@ -228,7 +237,7 @@ async fn recovery_can_stop_before_an_entry_and_leaves_the_old_folder_untouched()
     let link = scene.cluster.dir.join("link");
     let root = scene.cluster.dir.clone();
     symlink(attempt.old.join("blobs"), &link)?;
-    let before = everything(&attempt.old)?;
+    let before = without_notes(&attempt.old)?;
     for dir in [attempt.old.clone(), attempt.old.join("a/b"), link.join("new"), root.clone()] {
         failed_with(&flotilla(&attempt.arguments(&dir, &["--yes"]))?, "overlaps")?;
     }
@@ -244,7 +253,7 @@ async fn recovery_can_stop_before_an_entry_and_leaves_the_old_folder_untouched()
         terminal.press(answer)?;
         assert_eq!(terminal.ended().await?, Some(code), "{}", terminal.text());
     }
-    assert_eq!(everything(&attempt.old)?, before);
+    assert_eq!(without_notes(&attempt.old)?, before);
 
     // The new folder has a snapshot of all its entries.
     let again = Attempt { old: attempt.new.clone(), new: root.join("again"), place: attempt.place.clone() };

@@ -271,6 +271,8 @@ async fn several_files_in_flight_travel_both_ways_over_webdav_s3_and_folders() -
         scene.run_with_secret(&line, HabitServer::PASSWORD).await?;
     }
     scene.run(&format!("integration set site disk --server file://{}", folder.path().display())).await?;
+    // The same files return from each site, possibly with the same time.
+    scene.run("param set Delivery.whenInDoubt deliver").await?;
     let names: Vec<_> = (0..7).map(name_of).collect();
     for name in &names {
         scene.upload(0, "alice", name, name.clone().into_bytes()).await?;
