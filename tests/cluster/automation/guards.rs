@@ -111,5 +111,14 @@ async fn a_guard_after_wait_for_compares_the_payments_and_not_their_triggers() -
             .await?;
     }
     assert_eq!(scene.paths("host").await?, ["monday.ok", "monday.xml", "tuesday.ok", "tuesday.xml"]);
+
+    for (name, id, state) in [("wednesday", 3, "Processed"), ("thursday", 4, "Held")] {
+        scene.upload(0, "alice", &format!("{name}.ok"), b"A;100".to_vec()).await?;
+        let payment = format!("<Pay><Id>{id}</Id></Pay>");
+        let transfer = scene.upload(0, "alice", &format!("{name}.xml"), payment.into_bytes()).await?;
+        scene
+            .wait_for(state, 0, &format!("transfer show {transfer}"), |row: &serde_json::Value| row["state"] == state)
+            .await?;
+    }
     Ok(())
 }

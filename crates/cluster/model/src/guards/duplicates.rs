@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use super::decision::Judgement;
 use super::privacy::{OF_REMOVED_ACCOUNT, predecessor_until_ms};
 use super::remembered::{Fingerprint, Likeness, RememberedFile};
+use super::trigger_words::is_trigger_word;
+use crate::runs::WorkFile;
 
 /// The earlier files that one reason names.
 const NAMED_MAX: usize = 3;
@@ -26,12 +28,11 @@ pub(super) struct EarlierFiles {
 }
 
 impl Judgement<'_> {
-    /// Whether `wait-for` has added the file, and it has only a word such as `ok`.
+    /// Whether the file has only a word such as `ok`, and `wait-for` has joined it with a file that can be compared.
     fn is_trigger(&self, index: usize) -> bool {
-        const TRIGGER_BYTES_MAX: u64 = 8;
-        let file = &self.files[index].file;
-        file.length <= TRIGGER_BYTES_MAX
-            && self.event.file().is_some_and(|own| own.transfer != file.transfer && own.length > TRIGGER_BYTES_MAX)
+        let is_word = |one: &WorkFile| is_trigger_word(one.file.length, one.file.sha256);
+        is_word(&self.files[index])
+            && self.files.iter().any(|other| other.file.length > 0 && !is_word(other))
             && self.event.route.last_inclusion().is_some()
             && self.state.formats().has(crate::Feature::BalancedDays)
     }

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `check` | the question that a worker asks |
 //! | `decision`, `duplicates` | the answer, and its effects |
+//! | `trigger_words` | the contents that are no duplicates |
 //! | `remembered` | the files, and the index of their fingerprints |
 //! | `beginnings` | a whole file after its truncated beginning |
 //! | `prefixes` | a truncated file under any name, and in either order |
@@ -43,6 +44,7 @@ mod sequence;
 mod series;
 pub(crate) mod snapshot;
 mod successor;
+mod trigger_words;
 mod unjudged;
 
 use crate::correction::Correction;
@@ -72,6 +74,7 @@ pub use prefixes::{prefixes_to_hash, unhashed_remark};
 pub(crate) use privacy::{erase_imported_names, erase_judged_names, forget_series_of, has_names_to_erase};
 pub(crate) use remembered::JudgedFile;
 pub use series::{GuardSeries, SeriesKey};
+pub use trigger_words::is_trigger_word;
 pub(crate) use unjudged::remember_unjudged;
 
 /// The memory of all guards.
