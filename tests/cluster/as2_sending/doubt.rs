@@ -36,8 +36,13 @@ async fn with_ask_before_repeating_only_an_operator_repeats_a_message_in_doubt()
     scene.cluster.start_node(0)?;
     reaches(&scene, 0, transfer, "Paused", "an earlier attempt ended without the partner's answer").await?;
 
-    // The partner may refuse a repetition because it has the first copy.
+    // A refused request says nothing about the first one.
     scene.refusal(&again).await?;
+    scene.answer_attempts("--do-it-again").await?;
+    bob.request().await?.answer("403 Forbidden", None).await?;
+    reaches(&scene, 0, transfer, "Paused", "403 Forbidden").await?;
+
+    // The partner may refuse a repetition because it has the first copy.
     scene.answer_attempts("--do-it-again").await?;
     let refusal = receipt_for(&first, Err(Problem::UnexpectedProcessingError), Some(BOB))?;
     bob.request().await?.answer(OK, Some(&refusal)).await?;

@@ -93,6 +93,8 @@ impl<'a> Poster<'a> {
     /// `was_in_doubt` tells whether an earlier request may have delivered the message.
     pub(super) async fn post(&self, id: As2DispatchId, position: u32, was_in_doubt: bool) -> Result<(), StepFailure> {
         let row = self.run.state().as2.dispatch(id).filter(|row| row.answer.is_none()).cloned();
+        // The failure of a repetition says nothing about the first request, even if a person has asked for it.
+        let was_in_doubt = was_in_doubt || row.as_ref().is_some_and(|row| row.is_repeated);
         // A receipt for an earlier request has arrived in the meantime.
         let Some((envelope, sealed)) = row.and_then(|row| Some((row.envelope?, row.sealed))) else { return Ok(()) };
         let headers = Headers::parse(envelope.headers.as_bytes()).map_err(StepFailure::permanent)?;
