@@ -421,6 +421,21 @@ pub(crate) fn note_release(state: &mut State, event: &EventRecord, hold: &crate:
     }
 }
 
+/// Whether the gate holds a selected file only because the file itself has reached the same recipient before.
+fn is_only_selected_again(state: &State, event: &EventRecord, file: TransferId) -> bool {
+    let hold = state.gate.standings.get(&file).and_then(|row| row.holds.iter().find(|hold| hold.event == event.id));
+    let has_reached = |file, recipient: &Recipient| state.gate.records_at(file, recipient).next().is_some();
+    let is_repetition =
+        |one: &Objection| matches!(one, Objection::Copies { recipient, .. } if has_reached(file, recipient));
+    // The rejection of a twin may be meant for the whole payment.
+    let has_paid_twin = || state.gate.twins_of(file).into_iter().any(|twin| state.gate.has_records(twin));
+    let is_scheduled = state.queue.events().get(&event.run_id()).is_some_and(|run| run.file().is_none());
+    is_scheduled
+        && state.formats().has(crate::Feature::BalancedDays)
+        && hold.is_some_and(|hold| !hold.objections.is_empty() && hold.objections.iter().all(is_repetition))
+        && !has_paid_twin()
+}
+
 /// Ends the hold in the standings of the event's files. `bar` is `None` if only a repetition was rejected.
 pub(crate) fn note_rejection(state: &mut State, event: &EventRecord, bar: Option<Bar>) {
     if !has_gate(state) {
@@ -428,10 +443,12 @@ pub(crate) fn note_rejection(state: &mut State, event: &EventRecord, bar: Option
     }
     let held = BTreeSet::from_iter(transfers_held_by(state, event));
     for file in track(state, event) {
+        // A schedule's second delivery must not cost another schedule its first.
+        let is_spared = is_only_selected_again(state, event, file) && state.awaits_other_route(event, file);
         state.gate.change_standing(file, |row| {
             row.holds.retain(|hold| hold.event != event.id);
             row.consents.retain(Objection::is_listing);
-            row.bar = bar.filter(|_| held.contains(&file) && !is_shared(file)).or(row.bar);
+            row.bar = bar.filter(|_| held.contains(&file) && !is_shared(file) && !is_spared).or(row.bar);
         });
         let rejected = state.gate.standings.get(&file).filter(|row| held.contains(&file) && !row.has_left);
         let is_earlier = |late: &TransferId| *late != crate::Hold::UNKNOWN_FILE && *late < file;

@@ -210,6 +210,9 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
             };
             if is_done && !is_clean_up {
                 row.note_result(&event.account, OnwardNews::Delivered);
+                if !is_own {
+                    row.note_finished(&event.account, &event.route);
+                }
             }
             let route = is_completed.then_some(&*event.route);
             let waits = |one: &WorkFile| is_awaited_after(state, one, route) || is_left_to_schedule(state, event, one);
@@ -218,7 +221,9 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
             let is_passed_on = |one: &WorkFile| {
                 state.parameters.asks_when_in_doubt()
                     && is_awaited(state, one)
-                    && state.awaits_further_delivery(one, &event.route)
+                    && state.awaits_further_delivery(one, |route| {
+                        route.steps == event.route.steps || row.has_finished(&one.account, route)
+                    })
             };
             let is_last_run = has_sent && !row.work.places.iter().any(is_passed_on);
             let is_final = (is_last_run || !row.work.places.iter().any(waits))
@@ -307,9 +312,11 @@ fn note_archived(state: &mut State, event: &EventRecord) {
 
 /// Whether no run has the file, and none is going to find it unless somebody puts it back.
 pub(super) fn has_no_prospect(state: &State, row: &OutcomeWatch) -> bool {
+    // One receiver's repetitions do not make up for the loss at another.
+    let is_futile = |one: &WorkFile| row.has_handover(OnwardNews::Lost) && row.is_only_repeated(state, one);
     row.work.runs.is_empty()
         && !row.answers.has_rejection()
-        && !row.work.places.iter().any(|one| is_awaited(state, one))
+        && !row.work.places.iter().any(|one| is_awaited(state, one) && !is_futile(one))
 }
 
 /// Call this while the run still has its files and values.

@@ -69,12 +69,31 @@ impl OutcomeWatch {
         }
     }
 
+    /// Records a route that has delivered the file. If it selects the file again, nobody has to wait for that.
+    pub(super) fn note_finished(&mut self, account: &AccountName, route: &Route) {
+        self.succession.finished_routes.insert(digest_of_route(account, route));
+    }
+
+    pub(super) fn has_finished(&self, account: &AccountName, route: &Route) -> bool {
+        self.succession.finished_routes.contains(&digest_of_route(account, route))
+    }
+
+    /// Whether every route that is going to select this name has already delivered the file.
+    pub(super) fn is_only_repeated(&self, state: &State, one: &WorkFile) -> bool {
+        let has_finished = |route: &Route| self.has_finished(&one.account, route);
+        all_routes_of(state, &one.account).any(has_finished) && !state.awaits_further_delivery(one, has_finished)
+    }
+
     /// The gravest news among the undelivered handovers that the account has made in its turn, from the position `first` on.
     fn news_beyond(&self, giver: &AccountName, first: usize) -> Option<OnwardNews> {
         let later = self.succession.handovers.get(first..)?;
         let mut grave = [OnwardNews::Open, OnwardNews::Unknown, OnwardNews::Rejected, OnwardNews::Lost].into_iter();
         grave.find(|news| later.iter().any(|work| work.giver == *giver && work.news == *news))
     }
+}
+
+fn digest_of_route(account: &AccountName, route: &Route) -> u64 {
+    crate::gate::short_digest_of(&format!("{account} {}", serde_json::json!(route.steps)))
 }
 
 /// A file that has waited for its schedule may have no row in the transfer log. Its present form then stands for the upload.
@@ -135,6 +154,24 @@ impl State {
         }
     }
 
+    /// Whether a route other than the event's is going to take one of its files to a destination that lacks it.
+    pub(crate) fn awaits_other_route(&self, event: &EventRecord, file: TransferId) -> bool {
+        let run = self.queue.events().get(&event.run_id()).unwrap_or(event);
+        let row = watches_of(self, file).find(|row| !row.is_of_receiver && !row.work.is_delivered);
+        let mut names = self.runs.work_files(run);
+        // Without a watch, only the transfer's row can prove the other deliveries.
+        names.retain(|one| one.file.transfer == file && self.transfer(file).is_some());
+        names.extend(row.into_iter().flat_map(|row| row.work.places.clone()));
+        names.iter().filter(|one| crate::runs::is_in_folder(self, &one.account, &one.file.path, one.file.blob)).any(
+            |one| {
+                self.awaits_further_delivery(one, |route| {
+                    (one.account == run.account && route.steps == run.route.steps)
+                        || row.is_some_and(|row| row.has_finished(&one.account, route))
+                })
+            },
+        )
+    }
+
     /// Follows a file that a step has put into another account without a route, if a run there is going to deliver it.
     pub(crate) fn note_placement(&mut self, run: &EventRecord, placed: &WorkFile) {
         let WorkFile { account, file } = placed;
@@ -142,7 +179,7 @@ impl State {
             && is_awaited(self, placed)
             && self.file(account, &file.path).is_some_and(|there| there.transfer == file.transfer)
             && !self.is_shared_path(account, &file.path)
-            && self.awaits_further_delivery(placed, &run.route);
+            && self.awaits_further_delivery(placed, |route| route.steps == run.route.steps);
         if is_awaited_there {
             self.follow_handover(run, file, account, None);
             super::note_place(self, placed);
@@ -165,7 +202,7 @@ fn is_open_in(state: &State, row: &OutcomeWatch, account: &AccountName) -> bool 
     let is_waiting = |one: &WorkFile| {
         one.account == *account
             && is_awaited(state, one)
-            && (!has_delivered || state.awaits_further_delivery(one, &Route::default()))
+            && (!has_delivered || state.awaits_further_delivery(one, |route| row.has_finished(account, route)))
     };
     let may_wait = !row.work.is_delivered && !state.gate.has_bar(row.file.transfer);
     (may_wait && row.work.places.iter().any(is_waiting)) || runs.any(|run| run.account == *account)

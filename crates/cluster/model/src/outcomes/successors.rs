@@ -40,6 +40,9 @@ pub(super) struct Succession {
     /// The end of each account's last run that may have passed the file on.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) results: BTreeMap<AccountName, OnwardNews>,
+    /// Digests of the routes that have selected and delivered the file, each with its account.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) finished_routes: BTreeSet<u64>,
 }
 
 /// A row without successors keeps its digest from earlier snapshots.
@@ -50,6 +53,7 @@ impl Hash for Succession {
                 .hash(hasher);
             self.handovers.iter().for_each(|work| work.hash(hasher));
             self.results.iter().for_each(|result| result.hash(hasher));
+            self.finished_routes.iter().for_each(|route| route.hash(hasher));
         }
     }
 }
@@ -68,6 +72,7 @@ impl OutcomeWatch {
         own.is_only_way &=
             late.succession.unaccepted <= own.unaccepted && (late.succession.is_only_way || !late.work.may_have_left);
         own.unaccepted = own.unaccepted.max(late.succession.unaccepted);
+        own.finished_routes.extend(&late.succession.finished_routes);
         for (account, news) in &late.succession.results {
             own.results.entry(account.clone()).or_insert(*news);
         }

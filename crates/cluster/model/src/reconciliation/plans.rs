@@ -75,8 +75,8 @@ impl<'a> LaterRuns<'a> {
 
 impl State {
     /// Whether a later run that is no clean-up is going to take this name of a file to a destination that lacks it.
-    /// `finished` has just done its own work on the file.
-    pub(crate) fn awaits_further_delivery(&self, one: &WorkFile, finished: &Route) -> bool {
+    /// Routes that have done their work on the file do not count.
+    pub(crate) fn awaits_further_delivery(&self, one: &WorkFile, has_finished: impl Fn(&Route) -> bool) -> bool {
         let WorkFile { account, file } = one;
         // Without the transfer's row, no delivery is proven.
         let ledger = FileLedger::of(self.transfer(file.transfer).map_or(&[], Transfer::facts), u64::MAX);
@@ -89,7 +89,7 @@ impl State {
         let staged = crate::gate::routes_after_staging(self, account, &file.path, file.transfer);
         LaterRuns::of(self, account).0.iter().any(|(route, destinations)| {
             (route.takes(&file.path) || staged.contains(route))
-                && route.steps != finished.steps
+                && !has_finished(route)
                 && !route.only_takes_old_files()
                 && (destinations.is_empty() || destinations.iter().any(is_lacking))
         })

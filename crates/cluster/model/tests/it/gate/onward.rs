@@ -1,6 +1,6 @@
 //! Payments that another account delivers.
 
-use flotilla_model::outcomes::FileOutcome::{Accepted, Failed};
+use flotilla_model::outcomes::FileOutcome::{Accepted, Failed, Held};
 
 use super::later_runs::{
     DELIVERED, ENDED, OPEN, guard, is_skipped, remove, report, reported, run_with, schedule, upload,
@@ -137,4 +137,85 @@ fn a_payment_stays_open_if_its_sender_finishes_while_its_receiver_is_sending() {
     assert_eq!(reported(&state), OPEN);
     assert!(deliver(&mut state, id));
     assert_eq!(reported(&state), DELIVERED);
+}
+
+/// The schedules of `a` and `c` send all files of `in` in each run. Both have got a payment, whose row has left the transfer log.
+fn awaiting_two_receivers() -> State {
+    let mut state = cluster(vec![Step::CHECKSUM]);
+    set_when_in_doubt(&mut state, "ask");
+    let select = step(ActionKind::Select, r#""folder":"in","repeats":true"#);
+    let sending = |to, send| route(to, "file.scheduled.s", vec![action(ActionKind::Schedule), select.clone(), send]);
+    let to_other = step(ActionKind::Send, r#""site":"other""#);
+    let steps = [ActionKind::Guard, ActionKind::Publish, ActionKind::Publish].map(action);
+    let publishing = route("b", "file.received", steps.into());
+    apply(&mut state, [account("c"), account("d"), crate::automation::service("other")]);
+    apply(&mut state, [sending("a", send()), sending("c", to_other), publishing, answer_route("b")]);
+    apply(&mut state, [set("TransferLog.maxRecords", 1), stored("b", "pay", 1, 1)]);
+
+    let id = claimed(&mut state, 1, 1)[0];
+    guard(&mut state, id);
+    for (step, to) in [(1, "a"), (2, "c")] {
+        let incarnation = state.partners.accounts().get(&name(to)).unwrap().incarnation();
+        let file = PublishedFile { position: 0, account: name(to), incarnation, path: path("in/pay"), replaces: false };
+        let publish = RunChange::Publish { files: vec![file], starts_route: false };
+        let Command::Runs(ChangeRun(command)) = change_of(&state, id, publish) else { unreachable!() };
+        apply(&mut state, [Command::Runs(ChangeRun(ChangeRun { step, ..command }))]);
+    }
+    ended(&mut state, id, WorkEnd::Done);
+    apply(&mut state, (3..9).map(|blob| stored("d", "other", blob, 1)));
+    assert!(state.transfer(TransferId(1)).is_none());
+    state
+}
+
+fn selects_all(state: &mut State, receiver: &str) -> EventId {
+    let kind = KindPattern::parse("file.scheduled.s").unwrap();
+    let firing =
+        FireSchedule { account: name(receiver), kind, firing: Firing::Now, node: NodeId(1), now_ms: CREATED_MS };
+    apply(state, [Command::Routes(firing)]);
+    let id = claimed(state, 1, 1)[0];
+    let select = RunChange::Select { files: vec![(path("in/pay"), BlobId(1))], adds: false };
+    let Command::Runs(ChangeRun(command)) = change_of(state, id, select) else { unreachable!() };
+    apply(state, [Command::Runs(ChangeRun(ChangeRun { step: 1, ..command }))]);
+    id
+}
+
+fn sends_all(state: &mut State, receiver: &str) {
+    let id = selects_all(state, receiver);
+    assert!(deliver(state, id));
+}
+
+#[test]
+fn receivers_that_select_a_file_again_do_not_wait_for_each_other() {
+    let mut state = awaiting_two_receivers();
+    sends_all(&mut state, "a");
+    assert_eq!(answered(&mut state), []);
+
+    let sample = crate::snapshots::golden_state("snapshot-v42-finished-routes.bin", &state);
+    for mut state in [state, sample] {
+        sends_all(&mut state, "c");
+        assert_eq!(answered(&mut state), [Accepted]);
+    }
+}
+
+#[test]
+fn a_rejected_repetition_leaves_the_file_to_the_receiver_that_lacks_it() {
+    let mut state = awaiting_two_receivers();
+    sends_all(&mut state, "a");
+    let again = selects_all(&mut state, "a");
+    assert!(!deliver(&mut state, again));
+    assert_eq!(answered(&mut state), [Held]);
+    apply(&mut state, [reject(again, 1)]);
+    assert_eq!(answered(&mut state), []);
+
+    sends_all(&mut state, "c");
+    assert_eq!(answered(&mut state), [Accepted]);
+}
+
+#[test]
+fn a_sender_learns_of_a_loss_although_one_receiver_keeps_selecting_the_file() {
+    let mut state = awaiting_two_receivers();
+    sends_all(&mut state, "a");
+    apply(&mut state, [remove("c", "in/pay")]);
+    passes(&mut state, 61_000);
+    assert_eq!(answered(&mut state), [Failed]);
 }
