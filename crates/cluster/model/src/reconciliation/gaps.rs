@@ -82,7 +82,7 @@ impl RecordGap {
         (count > 0).then_some(Self { records: Some(count), ..gap })
     }
 
-    pub(super) fn of_row(kind: RecordGapKind, from_ms: u64, until_ms: u64) -> Self {
+    pub fn of_row(kind: RecordGapKind, from_ms: u64, until_ms: u64) -> Self {
         Self { kind, from_ms, until_ms, records: Some(1) }
     }
 }

@@ -21,7 +21,7 @@ use crate::transfers::{self, NameScope, Transfer, TransferNote};
 /// Each change hashes the whole row, so a file that a schedule sends for ever must not grow for ever.
 const FACTS_MAX: usize = 1024;
 /// The parts of a file that one step records. The end of the run stands for the others.
-const PARTS_MAX: usize = 200;
+pub(super) const PARTS_MAX: usize = 200;
 /// A site may word each refusal differently, and a long outage must not fill the row.
 const RETRY_REASONS_MAX: usize = 16;
 
@@ -398,6 +398,12 @@ impl Transfer {
             notes.facts.extend(missing);
             notes.facts.sort_by_key(|fact| fact.at_ms);
         });
+    }
+
+    /// Forgets the questions that a recovery has raised, because the old site's records have answered them.
+    pub(crate) fn drop_doubts_since(&mut self, since_ms: u64) {
+        let is_doubt = |fact: &Fact| fact.at_ms >= since_ms && matches!(fact.kind, FactKind::Doubted(_));
+        self.notes.change(|notes| notes.facts.retain(|fact| !is_doubt(fact)));
     }
 
     /// Ends the deliveries that the old site has asked for again in a run that the new site has finished.

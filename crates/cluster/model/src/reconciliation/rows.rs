@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::addressee::Addressee;
-use super::fact::FactKind;
-use super::ledger::FileLedger;
+use super::fact::{Fact, FactKind};
+use super::ledger::{FileLedger, ReceiverCopy};
 use super::old_rows::facts_of;
+use super::recording::PARTS_MAX;
 use crate::ids::{EventId, Sha256};
 use crate::names::{AccountName, FilePath};
 use crate::transfers::{DeliveryId, Transfer};
@@ -24,6 +25,25 @@ pub struct RecordedDelivery {
     pub count: u32,
     /// `false` while the outcome is unknown.
     pub is_certain: bool,
+    /// The step has delivered more parts of the file than its row records.
+    pub has_unrecorded_parts: bool,
+}
+
+/// A receipt may confirm an attempt days later. The doubt about that attempt is closer to the arrival.
+fn arrival_ms(facts: &[Fact], copy: &ReceiverCopy<'_>) -> u64 {
+    let own = copy.handover;
+    let mut doubted_ms = None;
+    for fact in facts {
+        match &fact.kind {
+            FactKind::Arrived(one) if std::ptr::eq(&**one, own) => return doubted_ms.unwrap_or(copy.at_ms),
+            FactKind::Doubted(one) if one.id == own.id => doubted_ms = Some(fact.at_ms),
+            FactKind::Arrived(one) if one.id == own.id => doubted_ms = None,
+            FactKind::Denied(id) if **id == own.id => doubted_ms = None,
+            FactKind::Owed(plan) if plan.run == own.run => doubted_ms = None,
+            _ => {}
+        }
+    }
+    copy.at_ms
 }
 
 /// Oldest first.
@@ -33,11 +53,12 @@ pub fn recorded_deliveries(row: &Transfer) -> Vec<RecordedDelivery> {
     let deliveries = ledger.copies.iter().map(|copy| RecordedDelivery {
         destination: copy.handover.destination.clone(),
         name: copy.handover.name.clone(),
-        at_ms: copy.at_ms,
+        at_ms: arrival_ms(&facts, copy),
         sha256: copy.handover.sha256,
         event: copy.handover.id.event,
         count: copy.count,
         is_certain: copy.is_certain,
+        has_unrecorded_parts: copy.handover.parts as usize > PARTS_MAX,
     });
     deliveries.collect()
 }

@@ -55,6 +55,7 @@ pub fn recorded_side_files(row: &Transfer) -> impl Iterator<Item = RecordedDeliv
     row.facts().iter().filter_map(|fact| {
         let FactKind::SideFile(one) = &fact.kind else { return None };
         Some(RecordedDelivery {
+            has_unrecorded_parts: false,
             destination: one.destination.clone(),
             name: Some(one.name.clone()),
             at_ms: fact.at_ms,

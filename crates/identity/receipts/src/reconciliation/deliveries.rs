@@ -119,9 +119,13 @@ impl Records<'_> {
             reconciler.add(row);
             let row = view.transfer(row);
             found.add_side_files(&row, destination, &scope);
+            let mut is_cut = false;
             for delivery in deliveries_to(destination, &row) {
                 let is_asked = !delivery.is_certain && questions.awaits_answer(delivery.event);
                 if delivery.at_ms < scope.until_ms && (scope.since_ms <= delivery.at_ms || is_asked) {
+                    if delivery.has_unrecorded_parts && !std::mem::replace(&mut is_cut, true) {
+                        reconciler.add_gap(RecordGap::of_row(RecordGapKind::Truncated, delivery.at_ms, delivery.at_ms));
+                    }
                     let key = ArrivalKey::of(&row, &delivery);
                     let unknown = (!delivery.is_certain).then(|| questions.about(&delivery));
                     let file = DeliveredFile { unknown, ..key.describe(&row) };

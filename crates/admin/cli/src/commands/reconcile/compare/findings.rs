@@ -150,7 +150,9 @@ fn findings<'a>(files: &'a [DeliveredFile], list: &'a ReceiverList<'a>) -> Vec<L
         if is_unnamed && kind == ListFindingKind::OnlyInFlotilla {
             kind = ListFindingKind::NotComparable;
         }
-        findings.push(ListFinding { kind, entry, files, rows, reason: is_unnamed.then_some(UNNAMED_GENERATION) });
+        let has_count = kind == ListFindingKind::CountsDiffer && is_repeated();
+        let reason = is_unnamed.then_some(UNNAMED_GENERATION).or(has_count.then_some("a row counts several arrivals"));
+        findings.push(ListFinding { kind, entry, files, rows, reason });
     }
     findings
 }

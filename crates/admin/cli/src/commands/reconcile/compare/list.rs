@@ -51,7 +51,8 @@ pub(super) fn rows(bytes: &[u8]) -> Result<Vec<ListedRow>> {
     let text = without_decoration(&text);
     let separator = separator(&text);
     ensure!(
-        text.lines().count() <= LINES_MAX && text.bytes().filter(|byte| *byte == separator).count() <= CELLS_MAX,
+        text.lines().count() <= LINES_MAX
+            && text.bytes().filter(|byte| [separator, b'\n'].contains(byte)).count() <= CELLS_MAX,
         "the list has more than {LINES_MAX} lines or {CELLS_MAX} cells: compare a shorter period"
     );
     let mut rows = Vec::new();

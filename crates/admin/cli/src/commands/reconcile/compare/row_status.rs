@@ -29,6 +29,13 @@ const ARRIVAL_COUNTS: &str = "times copies arrivals deliveries";
 /// In a column with one of these words in its heading, numbers are codes.
 const STATUS_HEADINGS: &str = "status state result outcome code rc error reason ergebnis fehler statut état résultat";
 
+/// Whether a cell has a number other than 0 and 1, however long or grouped it is. `1.0` and `1,00` are 1.
+fn is_several(cell: &str) -> bool {
+    let whole = [".00", ",00", ".0", ",0"].iter().find_map(|zeros| cell.strip_suffix(zeros)).unwrap_or(cell);
+    let digits: String = whole.chars().filter(char::is_ascii_digit).collect();
+    !matches!(digits.trim_start_matches('0'), "" | "1")
+}
+
 pub(super) struct RowJudge<'a> {
     compared: usize,
     destination: &'a str,
@@ -134,7 +141,7 @@ impl RefusalSearch {
 
     /// Whether the row says that it stands for several arrivals.
     pub(super) fn is_repeated(&self, row: &ListedRow) -> bool {
-        self.counting.iter().any(|index| row.cell(*index).parse::<u64>().is_ok_and(|times| times > 1))
+        self.counting.iter().any(|index| is_several(row.cell(*index)))
     }
 
     /// The name of a file, such as `failed-payments.xml`, does not count.

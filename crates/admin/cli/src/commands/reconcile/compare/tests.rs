@@ -250,6 +250,7 @@ fn other_columns_can_deny_or_count_an_arrival() {
     let files = [file(1, "a.xml", "1"), file(2, "b.xml", "2")];
     for (list, expected) in [
         ("File;Times received\na.xml;1\nb.xml;2", Some("counts-differ")),
+        ("File;Times received\na.xml;1.0\nb.xml;1,000", Some("counts-differ")),
         ("File;Count\na.xml;7\nb.xml;0", Some("refused-by-receiver")),
         ("File;Size\na.xml;70\nb.xml;0", Some("refused-by-receiver")),
         ("File;Status\na.xml;OK\nb.xml;duplicate", Some("refused-by-receiver")),
