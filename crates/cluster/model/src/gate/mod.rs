@@ -31,7 +31,7 @@
 //! | `late` | the facts that a restore of late files brings |
 //! | `collectors` | the guards of schedules and other accounts that a run's files have yet to reach |
 //! | `lost_periods` | the questions after a recovery |
-//! | `old_fetches` | files that may have been fetched before |
+//! | `old_fetches`, `recent_fetches` | files that may have been fetched before |
 //! | `follow_ups` | triggers and commands that a recovery has parted from their files |
 //! | `adoption` | the standings of files from before the gate |
 //! | `expiry`, `snapshot` | the end of a standing; the tables in a snapshot |
@@ -66,6 +66,7 @@ mod parts;
 mod passage;
 mod places;
 mod portion;
+mod recent_fetches;
 mod refusals;
 mod ruling;
 mod sender_entries;
@@ -126,6 +127,7 @@ pub(crate) use part_copies::{digest_of_part, files_with_unsent_part, has_equal_p
 pub(crate) use part_runs::{follow_parts, note_passed_parts};
 pub(crate) use parts::{has_waiting_part, mark_for_parts, note_selected_parts};
 pub(crate) use places::note_places;
+pub(crate) use recent_fetches::note_recent_fetch;
 pub(crate) use refusals::has_failed_to_send;
 pub(crate) use sender_entries::{FolderEntries, SenderEntry};
 pub(crate) use shared_uploads::{

@@ -232,8 +232,8 @@ impl Objection {
                 passage.substitutes_in_words(held, *file)
             ),
             Self::OldFetch => format!(
-                "{path} may be a file that was fetched before under its name, with only a new time, place or metadata: \
-                 release it if the partner has sent a new file"
+                "{path} may be a file that was fetched before, with only a new time, name, place or metadata: \
+                 release it if the partner has sent a new file, or if no equal one was delivered"
             ),
             Self::UncertainDownload => {
                 format!("{path} may be incomplete, or repeat an earlier download: ask the partner what was sent")

@@ -114,6 +114,12 @@ impl Guards {
         };
         self.files_since(since_ms).filter(|(_, file)| has_twin(file)).map(|(_, file)| file.transfer).collect()
     }
+
+    /// The transfers that this site has judged from `since_ms` on, and whose period has ended by `now_ms`. The new site may already have
+    /// forgotten their twins. Reads all rows.
+    pub(crate) fn outlived_by(&self, since_ms: u64, now_ms: u64) -> impl Iterator<Item = TransferId> {
+        self.files_since(since_ms).filter(move |(until_ms, _)| *until_ms <= now_ms).map(|(_, file)| file.transfer)
+    }
 }
 
 impl LateMemory {

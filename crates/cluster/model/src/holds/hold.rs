@@ -118,6 +118,14 @@ impl Transfer {
         hold.decision.as_ref().is_some_and(|decision| !decision.is_release) && state.is_failure() && !is_open
     }
 
+    /// Lets the old site's rejection overrule a release of the same hold here.
+    pub(crate) fn adopt_rejection(&mut self, old: &Self) {
+        let is_released = |hold: &Hold| hold.decision.as_ref().is_some_and(|decision| decision.is_release);
+        if let Some(hold) = old.holds.last().filter(|_| self.holds.last().is_some_and(is_released)) {
+            self.note_hold(&Hold { attempt: Hold::WITHDRAWAL_ATTEMPT, ..hold.clone() });
+        }
+    }
+
     pub(crate) fn has_withdrawal(&self) -> bool {
         self.holds.iter().any(|hold| hold.attempt == Hold::WITHDRAWAL_ATTEMPT)
     }

@@ -21,26 +21,17 @@ const ROWS_FOR_LONG_MEMORY_MAX: usize = 200_000;
 /// Longer than any path on a site.
 const DOWNLOAD_PATH_BYTES_MAX: usize = 2048;
 
-/// The source of the rows that know a fetched file by its account, name, contents and time, wherever it lay.
-const RECENT_FILES: Sha256 = Sha256([0xfe; 32]);
-
-/// Protocols differ in the precision of a time, so only its seconds count.
-fn recent_key(state: &State, file: &FileStored, modified_ms: u64) -> Sha256 {
-    let incarnation = state.partners.accounts().get(&file.account).map_or(0, crate::Account::incarnation);
-    let FileStored { account, path, sha256, .. } = file;
-    crate::gate::digest_of(&format!("{account} {incarnation} {sha256} {} {}", modified_ms / 1000, path.file_name()))
-}
-
 impl Runs {
-    /// Remembers a file, and returns whether it was fetched before.
-    fn note_recent_file(&mut self, key: Sha256, now_ms: u64) -> bool {
-        let row =
-            FetchedFile { version: key, blob: BlobId(0), fate: RemoteFate::Deleted, since_ms: now_ms, checksum: None };
-        let is_known =
-            self.fetched.get(&(RECENT_FILES, key)).is_some_and(|row| now_ms < row.since_ms + DELETED_ROW_AGE_MS);
-        self.fetched.insert((RECENT_FILES, key), row);
-        self.forget_deleted_files((RECENT_FILES, key), now_ms, true);
-        is_known
+    pub(crate) fn has_recent_fetch(&self, key: Sha256, now_ms: u64) -> bool {
+        self.fetched
+            .get(&(FetchedFile::RECENT_FILES, key))
+            .is_some_and(|row| now_ms < row.since_ms + DELETED_ROW_AGE_MS)
+    }
+
+    pub(crate) fn remember_fetch(&mut self, key: Sha256, row: FetchedFile) {
+        let key = (FetchedFile::RECENT_FILES, key);
+        self.fetched.insert(key, row);
+        self.forget_deleted_files(key, row.since_ms, true);
     }
 
     /// A folder that is named after a date is never listed again, so listings cannot remove its rows. Keys are hashes, so any hash is a
@@ -86,7 +77,9 @@ impl Runs {
 
     pub(crate) fn note_late_fetch(&mut self, key: (Sha256, Sha256), row: FetchedFile) -> Result<(), Rejection> {
         match self.fetched.get(&key) {
-            Some(own) if own.version == row.version && own.blob != row.blob => return Err(Rejection::ConditionFailed),
+            Some(own) if key.0 != FetchedFile::RECENT_FILES && own.version == row.version && own.blob != row.blob => {
+                return Err(Rejection::ConditionFailed);
+            }
             // The new site has fetched a later version.
             Some(own) if own.since_ms > row.since_ms => {}
             _ => self.fetched.insert(key, row),
@@ -119,7 +112,8 @@ pub(super) fn store_fetched(
     let is_compared = command.length > 0
         && state.holds_repeated_fetches(event)
         && state.formats().has(crate::Feature::OutsideServers);
-    let recent = modified_ms.filter(|_| is_compared).map(|at_ms| recent_key(state, &command, at_ms));
+    let may_have_amount = state.runs.take_mark(FetchedFile::DOWNLOADS_WITH_AMOUNTS, command.sha256);
+    let listed = is_compared.then(|| command.clone());
     let FileStored { account, path, blob, sha256, length, .. } = &mut command;
     // The file is only certain to be new if the attempt that saw it started after the deletion.
     let is_sent_again = |row: &FetchedFile| {
@@ -155,11 +149,13 @@ pub(super) fn store_fetched(
         command.protocol = crate::Protocol::PassOn;
     }
     let target = files::check_file(state, &command, way, &wanted, 0, false)?;
+    let listed_ms = modified_ms;
     let modified_ms = modified_ms.filter(|time_ms| files::check_time(state, Some(*time_ms)).is_ok());
     let stored = files::record_file(state, &command, target.modified_at(modified_ms));
     if let Outcome::FileStored { transfer, .. } = stored {
         let is_marked = state.runs.take_mark(FetchedFile::UNCERTAIN_DOWNLOADS, command.sha256);
-        let is_recent = recent.is_some_and(|key| state.runs.note_recent_file(key, since_ms));
+        let is_recent = listed
+            .is_some_and(|file| crate::gate::note_recent_fetch(state, transfer, &file, listed_ms, may_have_amount));
         if may_repeat || ((is_held_repetition || is_recent) && !is_marked) {
             crate::gate::note_old_fetch(&mut state.gate, transfer, command.blob);
         }

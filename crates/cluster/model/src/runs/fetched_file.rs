@@ -23,6 +23,10 @@ pub struct FetchedFile {
 impl FetchedFile {
     /// The source of the marks that make the gate hold a download. The name of a mark is the checksum of the contents.
     pub const UNCERTAIN_DOWNLOADS: Sha256 = Sha256([0xff; 32]);
+    /// The source of the rows that know a file wherever it lay. Their keys are hashes of what a copy shares with its original.
+    pub(crate) const RECENT_FILES: Sha256 = Sha256([0xfe; 32]);
+    /// Like [`Self::UNCERTAIN_DOWNLOADS`], for downloads that could be payments. The gate holds these if their contents are known.
+    pub const DOWNLOADS_WITH_AMOUNTS: Sha256 = Sha256([0xfd; 32]);
 
     /// Whether a further version with these contents may be the same file with another time. Empty files are signals, and always equal.
     pub fn is_repeated_by(&self, checksum: Sha256, length: u64) -> bool {

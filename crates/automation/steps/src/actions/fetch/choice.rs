@@ -44,6 +44,13 @@ pub(super) struct Choice<'a> {
     pub awaits_new_markers: bool,
 }
 
+/// rsync writes `pay.csv` as `.pay.csv.Ab12Cd`, with six random letters and digits.
+fn is_name_of_rsync(name: &str) -> bool {
+    let Some((own, random)) = name.strip_prefix('.').and_then(|rest| rest.rsplit_once('.')) else { return false };
+    let is_random = random.len() == 6 && random.bytes().all(|byte| byte.is_ascii_alphanumeric());
+    is_random && (own.contains('.') || !random.bytes().all(|byte| byte.is_ascii_lowercase()))
+}
+
 fn split(path: &str) -> (&str, &str) {
     path.split_at(path.rfind('/').map_or(0, |slash| slash + 1))
 }
@@ -155,7 +162,7 @@ impl Choice<'_> {
                     if used_markers.contains(marker) { Some(0) } else { may_be_stale.then_some(MARKER_LEAD_MS) };
                 time_after_marker(file, listing.find(marker)?, lead_ms?)
             });
-            if self.temporary.contain(name) {
+            if self.temporary.contain(name) || is_name_of_rsync(name) {
                 tally.note(&file.path, "a temporary name");
             } else if marker.is_some() && present.is_none() && !is_stored {
                 tally.note(&file.path, "its marker is not there yet");
@@ -215,4 +222,13 @@ pub(super) fn keep_stable(chosen: &mut Vec<Chosen>, later: &Listing, in_order: b
         is_held_back = in_order;
         false
     });
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_temporary_names_of_rsync_are_recognised() {
+        assert!([".pay.csv.Ab12Cd", ".pay.csv.qwerty", ".PAY.x1y2z3"].into_iter().all(super::is_name_of_rsync));
+        assert!(!["pay.csv.Ab12Cd", ".pay.csv", ".ssh.config"].into_iter().any(super::is_name_of_rsync));
+    }
 }

@@ -3,7 +3,8 @@
 //! A run forgets a file's row if the file has been gone for a day. Lasting marks in the same table record what must be known for longer.
 
 use flotilla_clock::now_ms;
-use flotilla_model::{Feature, FetchedFile, RemoteFate, RunChange, Sha256};
+use flotilla_model::guards::is_trigger_word;
+use flotilla_model::{Command, Feature, FetchedFile, RemoteFate, RunChange, Sha256};
 use flotilla_routes::archive_of;
 use flotilla_sites::Session;
 
@@ -42,6 +43,15 @@ fn differ_by_date(one: &str, other: &str) -> bool {
     let shape = |path: &str| path.replace(|letter: char| letter.is_ascii_digit(), "0");
     let mut parts = one.split(char::is_alphabetic).zip(other.split(char::is_alphabetic));
     one != other && shape(one) == shape(other) && parts.all(|(left, right)| left == right || is_date(left))
+}
+
+/// Whether these bytes could be part of an amount: a digit other than 0, also in EBCDIC, or data that is no plain text.
+pub(super) fn may_have_amount(bytes: &[u8]) -> bool {
+    bytes.iter().any(|byte| matches!(byte, b'1'..=b'9' | 0xf1..=0xf9) || (*byte < b' ' && !byte.is_ascii_whitespace()))
+}
+
+fn could_be_payment(download: &Downloaded<'_>) -> bool {
+    download.may_have_amount && !is_trigger_word(download.stored.length, download.stored.sha256)
 }
 
 /// The evidence that a download is a fetched file in another folder, from weak to strong.
@@ -102,6 +112,23 @@ impl Fetching<'_> {
             return Ok(());
         }
         self.run.change(RunChange::MarkAtSite { source: self.known.sources.of_marks(), name, value }).await
+    }
+
+    pub(super) fn holds_copies(&self) -> bool {
+        let state = self.run.state();
+        state.holds_repeated_fetches(&self.run.work.event) && state.formats().has(Feature::OutsideServers)
+    }
+
+    /// Lets the cluster hold the download if it knows the contents. The command must come directly before the file.
+    pub(super) fn comparing(&self, download: &Downloaded<'_>) -> Option<Command> {
+        let source = FetchedFile::DOWNLOADS_WITH_AMOUNTS;
+        let mark = RunChange::MarkAtSite { source, name: download.stored.sha256, value: SET };
+        (self.holds_copies() && could_be_payment(download)).then(|| self.run.command(mark))
+    }
+
+    /// Whether the site still has an equal file, which was fetched before the period that the cluster compares.
+    pub(super) fn has_old_original(&self, download: &Downloaded<'_>) -> bool {
+        self.holds_copies() && could_be_payment(download) && self.known.has_old_file_with(download.stored.sha256)
     }
 
     /// Keeps a step with other settings out of the folder of `move_to`.
@@ -221,7 +248,15 @@ impl Fetching<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::{CopySign, RemoteFate, differ_by_date, sign_of_path, sign_of_time};
+    use super::{CopySign, RemoteFate, differ_by_date, may_have_amount, sign_of_path, sign_of_time};
+
+    #[test]
+    fn only_plain_text_without_digits_has_no_amount() {
+        for bytes in [&b"A;100"[..], b"\xc1\xf1\xf0\xf0", b"PK\x03\x04"] {
+            assert!(may_have_amount(bytes), "{bytes:?}");
+        }
+        assert!(!may_have_amount("Konto;Währung\r\nTotal\t0.00\n".as_bytes()));
+    }
 
     #[test]
     fn a_file_that_was_written_long_after_a_deletion_is_no_copy_in_a_bin() {

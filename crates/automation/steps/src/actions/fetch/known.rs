@@ -16,6 +16,8 @@ const NOTED_MAX: usize = 2000;
 const MISSING_ROW_AGE_MS: u64 = 35 * 86_400_000;
 /// In a larger table, only a listing that may be wrong keeps such a row for more than a day.
 const ROWS_FOR_LONG_MEMORY_MAX: usize = 200_000;
+/// The cluster compares new files with those of the last day at least.
+const OLD_FILE_AGE_MS: u64 = 86_400_000;
 
 pub(super) fn hash(text: &str) -> Sha256 {
     let mut hash = Sha256([0; 32]);
@@ -115,6 +117,8 @@ pub(super) struct FetchedFiles {
     rows: BTreeMap<Sha256, (Sha256, FetchedFile)>,
     /// The keys of `rows`, by checksum.
     by_contents: BTreeMap<Sha256, BTreeSet<Sha256>>,
+    /// The checksums of the files that have stayed at the site for [`OLD_FILE_AGE_MS`].
+    old_contents: BTreeSet<Sha256>,
 }
 
 /// The row changes that result from a listing, split so that each batch fits into one command.
@@ -138,7 +142,13 @@ impl FetchedFiles {
                 by_contents.entry(checksum).or_default().insert(*name);
             }
         }
-        Self { sources, table, rows, by_contents }
+        let is_old = |row: &&FetchedFile| row.fate == RemoteFate::Present && row.since_ms + OLD_FILE_AGE_MS <= now_ms();
+        let old_contents = rows.values().map(|(_, row)| row).filter(is_old).filter_map(|row| row.checksum).collect();
+        Self { sources, table, rows, by_contents, old_contents }
+    }
+
+    pub(super) fn has_old_file_with(&self, checksum: Sha256) -> bool {
+        self.old_contents.contains(&checksum)
     }
 
     pub(super) fn row(&self, path: &str) -> Option<FetchedFile> {

@@ -1,6 +1,6 @@
 //! Downloads one file, and finds out what a failed download has done to it.
 
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -18,6 +18,7 @@ use futures::{StreamExt, TryStreamExt};
 use super::super::StepFailure;
 use super::super::receivers::check_fetch_into_share;
 use super::Fetching;
+use super::copies::may_have_amount;
 use super::mailboxes::EMPTY_SECOND_READ;
 use super::pace::Whereabouts;
 use super::tally::Tally;
@@ -93,6 +94,7 @@ pub(super) struct Downloaded<'f> {
     pub stored: StoredBlob,
     pub after: After,
     pub is_end_assumed: bool,
+    pub may_have_amount: bool,
     pub started_ms: u64,
     /// The next message of a mailbox, if it had to be read to explain a checksum.
     pub successor: Option<Box<Self>>,
@@ -289,6 +291,13 @@ impl Fetching<'_> {
                 noted.get_or_init(|| cause.clone());
             }
         });
+        let has_amount = Arc::new(AtomicBool::new(false));
+        let found = Arc::clone(&has_amount);
+        let chunks = chunks.inspect_ok(move |chunk| {
+            if !found.load(Ordering::Relaxed) && may_have_amount(chunk) {
+                found.store(true, Ordering::Relaxed);
+            }
+        });
         let gathered_max = if may_be_carried(&run.state()) { CARRIED_MAX_BYTES } else { 0 };
         let stored = Box::pin(run.store(u64::MAX, gathered_max, chunks.boxed())).await;
         let (blob, stored) = stored
@@ -302,6 +311,18 @@ impl Fetching<'_> {
             After::Unproven(_) | After::Other => Whereabouts::Unknown,
         };
         self.pace.lock().downloaded(file.length, stored.length, whereabouts);
-        Ok(Downloaded { file, path, blob, stored, after, is_end_assumed, started_ms, successor: None, ended })
+        let may_have_amount = has_amount.load(Ordering::Relaxed);
+        Ok(Downloaded {
+            file,
+            path,
+            blob,
+            stored,
+            after,
+            is_end_assumed,
+            may_have_amount,
+            started_ms,
+            successor: None,
+            ended,
+        })
     }
 }

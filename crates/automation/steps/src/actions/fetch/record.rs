@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use flotilla_clock::now_ms;
 use flotilla_model::{
-    BlobId, Command, EncodedCommand, Feature, FetchedFile, FileStored, Protocol, PutCondition, Rejection, RemoteFate,
-    RunChange, Sha256,
+    BlobId, Command, EncodedCommand, FetchedFile, FileStored, Protocol, PutCondition, Rejection, RemoteFate, RunChange,
+    Sha256,
 };
 use flotilla_sites::{Presence, RemoteFile, Session, readable};
 
@@ -113,13 +113,8 @@ impl Fetching<'_> {
                     self.mark_conversion(session, &download.file.path).await?;
                     let is_held =
                         self.note_if_uncertain(session, download, tally).await? || self.holds_copy(sign_of_copy);
-                    commands.push(
-                        is_held
-                            .then(|| self.holding(download))
-                            .into_iter()
-                            .chain([self.storing(download, version)])
-                            .collect(),
-                    );
+                    let marks = [is_held.then(|| self.holding(download)), self.comparing(download)];
+                    commands.push(marks.into_iter().flatten().chain([self.storing(download, version)]).collect());
                     new_files.push(download);
                 }
                 Novelty::Stored { row, .. } if self.keeps_repeated_message(download, downloads, tally) => {
@@ -201,6 +196,7 @@ impl Fetching<'_> {
                 Some(CopySign::SameVersion) => return Ok(Novelty::Undecided(MOVED)),
                 Some(CopySign::TimeOfMove) => return Ok(Novelty::Undecided(TOUCHED)),
                 _ if self.row(file).is_none() && self.has_former_namesake(download) => Some(CopySign::Likely),
+                _ if self.row(file).is_none() && self.has_old_original(download) => Some(CopySign::Likely),
                 sign => sign,
             };
             let has_same_contents =
@@ -228,10 +224,7 @@ impl Fetching<'_> {
     }
 
     fn holds_copy(&self, sign: Option<CopySign>) -> bool {
-        let state = self.run.state();
-        sign == Some(CopySign::Likely)
-            && state.holds_repeated_fetches(&self.run.work.event)
-            && state.formats().has(Feature::OutsideServers)
+        sign == Some(CopySign::Likely) && self.holds_copies()
     }
 
     fn storing(&self, download: &Downloaded<'_>, version: Sha256) -> Command {

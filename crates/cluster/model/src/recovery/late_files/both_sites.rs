@@ -148,6 +148,27 @@ impl Sites<'_> {
             && self.may_have_delivered_at_new(transfer)
     }
 
+    /// Whether the new site has rejected a file that it took for undelivered. Its sender may have been asked for another.
+    pub(super) fn has_refused_delivered_file(&self, transfer: TransferId) -> bool {
+        let Some((old_row, new_row)) = self.rows(transfer) else { return false };
+        self.new.formats().has(crate::Feature::BalancedDays)
+            && new_row.is_rejected()
+            && !old_row.is_rejected()
+            && old_row.is_sent_after(self.old.promotion.left_ms)
+            && !self.is_delivered_at_new(transfer)
+    }
+
+    /// Whether the old site has rejected a file that neither site has begun to deliver, whatever the new site has decided.
+    pub(super) fn is_rejected_in_time(&self, old_row: &Transfer) -> bool {
+        self.accepts_all_changes()
+            && self.old.is_complete
+            && old_row.is_rejected()
+            && !self.old.may_have_delivered(old_row.id)
+            && !self.has_doubt_at_old(old_row.id)
+            && !self.may_have_delivered_at_new(old_row.id)
+            && self.own_runs_of(old_row.id).next().is_none()
+    }
+
     /// Whether another account has downloaded or removed the same file at both sites.
     pub(super) fn is_collected_twice(&self, transfer: TransferId) -> bool {
         let Some((old_row, new_row)) = self.rows(transfer) else { return false };

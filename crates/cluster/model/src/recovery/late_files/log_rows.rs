@@ -22,6 +22,20 @@ impl Planner<'_> {
         (TransferState::FailedSubtransmission, Some(parts.join("; ")))
     }
 
+    fn bring_rejection(&self, row: &mut Transfer, old_row: &Transfer, is_delivered_here: bool) {
+        let sites = self.sites;
+        // The old site's rejection bars a file that has passed its checks here, and waits for a schedule.
+        let is_barred = sites.old.state.gate.is_refused(row.id) && old_row.state.is_failure() && !is_delivered_here;
+        if is_barred && row.is_left_to_later_run() && sites.new_runs.get(row.id).is_empty() {
+            row.state = old_row.state;
+            row.failure.clone_from(&old_row.failure);
+        }
+        if sites.is_rejected_in_time(old_row) {
+            row.adopt_rejection(old_row);
+            row.drop_doubts_since(sites.promoted_ms());
+        }
+    }
+
     /// The row for the transfer log; `None` if the new cluster's row has everything.
     pub(super) fn log(
         &self,
@@ -42,12 +56,7 @@ impl Planner<'_> {
                 if row.mark().is_none() && (sites.has_lost_its_name(old_row) || sites.has_ended_undelivered(old_row)) {
                     row.set_mark(old_row.mark().cloned());
                 }
-                // The old site's rejection bars a file that has passed its checks here, and waits for a schedule.
-                let is_barred = old.gate.is_refused(row.id) && old_row.state.is_failure() && !is_delivered_here;
-                if is_barred && row.is_left_to_later_run() && sites.new_runs.get(row.id).is_empty() {
-                    row.state = old_row.state;
-                    row.failure.clone_from(&old_row.failure);
-                }
+                self.bring_rejection(&mut row, old_row, is_delivered_here);
                 if sites.accepts_all_changes() {
                     self.settle_mark(&mut row, old_row, new_row);
                 }

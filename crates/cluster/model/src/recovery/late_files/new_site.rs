@@ -27,7 +27,7 @@ pub(super) struct Sites<'a> {
     pub(super) former_receivers: Vec<FormerReceiver>,
     /// For each transfer of the old site, the new site's transfer of the same file.
     pub(super) repetitions: BTreeMap<TransferId, TransferId>,
-    /// The late transfers that resemble one which a guard of the new site has judged.
+    /// The late transfers that resemble one which a guard of the new site has judged, or may have forgotten.
     pub(super) judged_twice: BTreeSet<TransferId>,
     /// The files that the old site's guards have judged late.
     pub(super) judged: BTreeMap<TransferId, crate::guards::JudgedFile>,
@@ -51,7 +51,13 @@ impl<'a> Sites<'a> {
         let named_at_new = NamedPlaces::since(new, old.promotion.promoted_ms);
         let repetitions = BTreeMap::new();
         let unmatched = BTreeSet::new();
-        let judged_twice = old.state.guards.also_judged_by(&new.guards, old.promotion.left_ms, first_own_transfer(old));
+        let mut judged_twice =
+            old.state.guards.also_judged_by(&new.guards, old.promotion.left_ms, first_own_transfer(old));
+        if new.header.last_transfer >= first_own_transfer(old).0 {
+            let outlived = old.state.guards.outlived_by(old.promotion.left_ms, new.clock_ms());
+            let is_open = |file: &TransferId| old.state.is_owed(*file) || !old.runs.get(*file).is_empty();
+            judged_twice.extend(outlived.filter(is_open));
+        }
         let judged = old.state.guards.judged_since(old.promotion.left_ms);
         let mut sites = Self {
             old,
@@ -138,7 +144,8 @@ impl<'a> Sites<'a> {
         for (_, row) in new.transfers.range(first_own_transfer(self.old)..).filter(|(_, row)| !row.is_run()) {
             uploads.entry((&row.account, row.sha256)).or_default().push(row);
         }
-        let fetched_twice = old.runs.fetched().iter().filter_map(|(key, row)| {
+        let at_sites = old.runs.fetched().iter().filter(|(key, _)| key.0 != crate::FetchedFile::RECENT_FILES);
+        let fetched_twice = at_sites.filter_map(|(key, row)| {
             let other =
                 new.runs.fetched().get(key).filter(|other| other.version == row.version && other.blob != row.blob)?;
             Some((row.blob, new.transfers.by_blob().get(&other.blob).copied().unwrap_or_default()))

@@ -50,7 +50,7 @@ pub(super) struct Planner<'a> {
     pub(super) sites: &'a Sites<'a>,
     pub(super) names: Names<'a>,
     pub(super) keeps_both: bool,
-    pub(super) fetched: BTreeMap<BlobId, LateEffect>,
+    pub(super) fetched: BTreeMap<BlobId, Vec<LateEffect>>,
     pub(super) quarantined: BTreeMap<TransferId, Vec<&'a QuarantinedFile>>,
     /// See [`Sites::unlogged_deliveries`].
     pub(super) unlogged: BTreeMap<TransferId, (AccountName, FilePath)>,
@@ -78,13 +78,12 @@ impl LatePlan {
         if old.is_behind() {
             return Ok(Self { items: Vec::new(), unavailable, has_whole_memory: false });
         }
-        let fetched = old
-            .state
-            .runs
-            .fetched()
-            .iter()
-            .filter(|(key, row)| new.runs.fetched().get(key).is_none_or(|own| own.blob != row.blob));
-        let fetched = fetched.map(|(key, row)| (row.blob, LateEffect::Fetched { key: *key, row: *row })).collect();
+        let mut fetched: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (key, row) in old.state.runs.fetched().iter() {
+            if new.runs.fetched().get(key).is_none_or(|own| own.blob != row.blob) {
+                fetched.entry(row.blob).or_default().push(LateEffect::Fetched { key: *key, row: *row });
+            }
+        }
         let mut quarantined: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (_, row) in old.state.files.quarantine().iter().filter(|(_, row)| row.since_ms >= old.promotion.left_ms) {
             quarantined.entry(row.original.file.transfer).or_default().push(row);

@@ -79,6 +79,8 @@ pub enum LateRemark {
     RestartedAtOldSite,
     /// The old site was lost during a delivery that the new site has ended without an answer.
     InterruptedAtOldSite,
+    /// The new site has rejected a file that the old site has delivered.
+    RefusedAtNewSite,
 }
 
 /// A change that has been made. The row outlives the transfer and its files, so that a second restore does not bring them back.

@@ -122,7 +122,7 @@ impl Planner<'_> {
         effects.extend(logged);
         effects.extend(sites.watch_effects(id, successor)?);
         let late_row = old_row.filter(|row| sites.old.is_late(row.id) && successor.is_none());
-        effects.extend(late_row.and_then(|row| self.fetched.get(&row.blob).cloned()));
+        effects.extend(late_row.and_then(|row| self.fetched.get(&row.blob)).into_iter().flatten().cloned());
         effects.extend(names.effects);
         for merge in &merges {
             effects.extend(sites.run_effects(merge)?);
@@ -155,6 +155,7 @@ impl Planner<'_> {
         let contested = sites.contests(id, twin, &mut remarks);
         let interrupted = sites.interruptions(id, twin != id, contested.as_ref(), &mut remarks);
         effects.extend(contested.into_iter().chain(interrupted));
+        remarks.extend((has_news && sites.has_refused_delivered_file(id)).then_some(LateRemark::RefusedAtNewSite));
         if !effects.is_empty() {
             effects.extend(sites.standing_effect(id, &merges)?);
             for merge in &merges {

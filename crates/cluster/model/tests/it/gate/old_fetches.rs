@@ -89,3 +89,33 @@ fn a_file_with_a_known_name_contents_and_time_is_held_wherever_it_lies() {
         }
     }
 }
+
+#[test]
+fn known_contents_with_an_amount_are_held_unless_no_route_has_taken_the_first_file() {
+    let mut state = super::continuations::cluster_that("ask", vec![action(ActionKind::Fetch)]);
+    let run = arrives(&mut state, "start", 1);
+    for (day, has_amount, is_held) in
+        [(0, true, None), (1, true, Some(false)), (2, true, Some(true)), (3, false, Some(false))]
+    {
+        // These blobs have the same checksum.
+        let blob = 2 + 256 * u128::from(day);
+        let Command::Files(StoreFile(StoreFile { file, .. })) = stored("b", "got", blob, 1) else { unreachable!() };
+        if has_amount {
+            let source = FetchedFile::DOWNLOADS_WITH_AMOUNTS;
+            change(&mut state, run, RunChange::MarkAtSite { source, name: file.sha256, value: source });
+        }
+        let RunChange::Fetched { source, version, file, .. } = fetched(1, blob) else { unreachable!() };
+        let name = Sha256([day; 32]);
+        change(&mut state, run, RunChange::Fetched { source, name, version, modified_ms: None, file });
+        let Some(is_held) = is_held else {
+            apply(&mut state, [route("b", "file.received", vec![send()])]);
+            continue;
+        };
+
+        let id = claimed(&mut state, 1, 1)[0];
+        assert_eq!(deliver(&mut state, id), !is_held, "day {day}");
+        if is_held {
+            assert!(release(&mut state, id, 1) && deliver(&mut state, id));
+        }
+    }
+}

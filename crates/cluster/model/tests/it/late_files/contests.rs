@@ -109,3 +109,38 @@ fn the_former_site_of_a_contested_step_is_unknown_only_if_the_old_site_has_tried
         assert_eq!(unknown_outcomes(&sites.new).len(), unknown, "{site_at_old}");
     }
 }
+
+/// Both sites have a payment that waits for its release.
+fn parted_at_hold() -> (Sites, EventId) {
+    let mut state = cluster(vec![action(ActionKind::Hold), send_to_bank()]);
+    let event = arrives(&mut state, "pay", 1);
+    crate::holds::holds(&mut state, event, "large");
+    let mut sites = Sites::parting_at(state, &[]);
+    passes(&mut sites.old, 1000);
+    (sites, event)
+}
+
+#[test]
+fn a_payment_that_the_old_site_has_delivered_is_named_if_the_new_one_has_rejected_it() {
+    let (mut sites, event) = parted_at_hold();
+    apply(&mut sites.old, [crate::holds::release(event, 1)]);
+    claimed(&mut sites.old, 1, 1);
+    sends(&mut sites.old, event, &[(0, Delivered)]);
+    ended(&mut sites.old, event, WorkEnd::Done);
+    apply(&mut sites.new, [crate::holds::reject(event, 1)]);
+    assert_eq!(sites.restore().remarks, [("pay".to_owned(), LateRemark::RefusedAtNewSite)]);
+}
+
+#[test]
+fn a_rejection_of_the_old_site_overrules_a_release_that_has_delivered_nothing() {
+    let (mut sites, event) = parted_at_hold();
+    apply(&mut sites.old, [crate::holds::reject(event, 1)]);
+    apply(&mut sites.new, [crate::holds::release(event, 1)]);
+    claimed(&mut sites.new, 4, 1);
+    let reason = flotilla_model::recovery::reason_for_holding(&sites.new, event).to_owned();
+    ended(&mut sites.new, event, WorkEnd::OutcomeUnknown { step: 1, reason });
+
+    assert_eq!(sites.restore().remarks, []);
+    assert!(sites.new.transfer(TransferId(1)).unwrap().is_rejected());
+    assert!(unknown_outcomes(&sites.new).is_empty());
+}

@@ -127,6 +127,9 @@ fn in_words(remark: LateRemark) -> (Option<RestoreResult>, String) {
         LateRemark::RefusedAtOldSite => check(
             "the old cluster has rejected or discarded it, but the new one may have delivered it: ask the receiver",
         ),
+        LateRemark::RefusedAtNewSite => check(
+            "the new cluster has rejected it, but the old one had delivered it: tell its sender, and ask the receiver to recall it",
+        ),
         LateRemark::RestartedAtOldSite => check(
             "the old cluster has restarted a run that the new one has continued: ask each receiver whether it has the file",
         ),
@@ -152,7 +155,7 @@ fn in_words(remark: LateRemark) -> (Option<RestoreResult>, String) {
             "an operator has skipped a delivery that the old cluster had not begun: export the file and deliver it",
         ),
         LateRemark::JudgedAtBothSites => check(
-            "a guard of the new cluster has judged a file with the same contents, name, id or number: compare the two",
+            "a guard of the new cluster has judged a file with the same contents, name, id or number, or may have forgotten one by now: compare with the sender's later files",
         ),
         LateRemark::DeliveryUnlogged => {
             check("both clusters may have sent it after it had left the transfer log, so ask the receiver")
