@@ -19,7 +19,7 @@ pub(crate) struct Question {
     /// The earlier deliveries that the hold shows, including those in doubt.
     shown_copies: usize,
     /// The earlier versions that the hold offers to withdraw.
-    withdrawable: Vec<TransferId>,
+    pub(crate) withdrawable: Vec<TransferId>,
     warns_of_trigger: bool,
     /// The event repeats deliveries that a person has ordered again.
     is_repetition: bool,

@@ -50,10 +50,12 @@ impl World {
     }
 
     pub(crate) fn approve_oldest(&mut self) {
-        let Some(WaitingDecision { request, event, verb, question }) = self.requests.waiting.pop_front() else {
+        let Some(WaitingDecision { request, event, verb, mut question }) = self.requests.waiting.pop_front() else {
             return;
         };
         let before = self.state.queue.events().get(&event).cloned();
+        // The approver's page shows the copies of this moment.
+        question.withdrawable.extend(before.iter().flat_map(|event| self.question_of(verb, event).withdrawable));
         let outcome = self.propose_as(APPROVER, &Command::ChangeApprovals(ApprovalChange::Approve { request }));
         if outcome.is_ok() && self.state.queue.events().get(&event) != before.as_ref() {
             self.note_answer(event, verb, Cause::One(verb), &question);

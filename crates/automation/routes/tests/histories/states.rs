@@ -82,6 +82,10 @@ impl World {
         // A row that declares its outcome unknown makes no false claim.
         let is_end_unknown = known.causes.contains(&Cause::Recovery)
             && row.standing().failure.is_some_and(|reason| reason.contains("no longer show how: ask the receiver"));
+        // The same applies to the old site's row, if late files have put it in the place of one that had left the log.
+        let is_restored = row.steps.iter().any(|report| report.kind == recovery::RESTORE_KIND);
+        let is_end_unknown =
+            is_end_unknown || (is_restored && is_repeated && row.standing().state == TransferState::Paused);
         // Only the archive knows the deliveries of a row that was rebuilt from it.
         let is_forgotten = known.causes.contains(&Cause::Resubmit)
             && self.setup.has_archive

@@ -2,7 +2,8 @@
 
 use super::{LATE_FILES, PATH, PROMOTE, RESTORE, SAVE, breaks_no_rule, twin, twin_with_other_name, world_of};
 use crate::action::{
-    Action, Condition, OperatorAction, PartnerAction, Recovery, Target, Upload, Verb, Waiver, Way, WayBack,
+    Action, Administration, Condition, OperatorAction, PartnerAction, Recovery, Target, Upload, Verb, Waiver, Way,
+    WayBack,
 };
 use crate::flows::{Flow, Receiver, Sender};
 use crate::setup::Setup;
@@ -75,7 +76,7 @@ fn a_waiting_file_that_was_replaced_in_the_lost_period_keeps_its_mark() {
 #[test]
 fn a_run_whose_end_the_old_site_has_forgotten_does_not_read_as_processed() {
     let refuse = Action::AllSites(Condition::Refusing);
-    let lower = Action::Administrator(crate::action::Administration::LowerLimits);
+    let lower = Action::Administrator(Administration::LowerLimits);
     let discard = Action::Operator(OperatorAction::All(Verb::Discard));
     let lost = [SAVE, lower, discard, twin_with_other_name(2), RESTORE, LATE_FILES];
     for flow in [Flow::Triggers, Flow::TwoSites] {
@@ -110,7 +111,7 @@ fn a_delivered_late_file_does_not_fail_because_it_was_sent_again() {
 #[test]
 fn a_row_from_the_archive_does_not_prove_a_late_delivery() {
     let refuse = Action::Site(Receiver::Warehouse, Condition::Refusing);
-    let lower = Action::Administrator(crate::action::Administration::LowerLimits);
+    let lower = Action::Administrator(Administration::LowerLimits);
     let discard = Action::Operator(OperatorAction::All(Verb::Discard));
     let other = Upload { file: 2, sender: Sender::South, path: PATH, contents: 2, way: Way::Direct };
     let other = Action::Partner(PartnerAction::Upload(other));
@@ -257,4 +258,27 @@ fn a_file_that_a_person_confirms_under_two_names_counts_as_repeated() {
     let run = Action::Operator(OperatorAction::RunSchedule(Sender::North));
     let confirm = Action::Operator(OperatorAction::One(Verb::ItHappened, Target::Run(1)));
     breaks_no_rule(Flow::Batch, &[twin(1), copy, run, SAVE, RESTORE, Action::Work, confirm]);
+}
+
+#[test]
+fn a_paid_file_whose_row_has_left_the_log_returns_with_an_unknown_outcome() {
+    let setup = world_of(Flow::Triggers).setup;
+    let mut world = World::new(Setup { has_archive: false, repeats_proposals: false, ..setup });
+    let failed = [Action::AllSites(Condition::Refusing), twin(1), Action::Work, SAVE];
+    let recovered = [
+        Action::Operator(OperatorAction::Resubmit(1)),
+        Action::Recovery(Recovery::FromSaved(WayBack::Recover, Waiver::Nothing)),
+        Action::Operator(OperatorAction::All(Verb::Retry)),
+        Action::Work,
+        Action::Operator(OperatorAction::Request(Verb::DoItAgain, Target::Run(1))),
+        Action::Site(Receiver::Host, Condition::Up),
+        Action::Administrator(Administration::LowerLimits),
+        Action::Partner(PartnerAction::Share(102)),
+        Action::Recovery(Recovery::LateFiles { has_base: true, is_complete: false }),
+    ];
+    for action in [&failed[..], &recovered].concat() {
+        world.act(action);
+    }
+    world.finish();
+    assert_eq!(world.ledger.violations, []);
 }

@@ -76,3 +76,22 @@ fn a_file_whose_copy_was_overwritten_before_its_guard_does_not_enter_the_share()
     world.finish();
     assert_eq!(world.ledger.violations, []);
 }
+
+#[test]
+fn an_approval_also_withdraws_a_twin_that_was_judged_after_the_request() {
+    let setup = world_of(Flow::SharedCopies).setup;
+    let mut world =
+        World::new(Setup { has_archive: false, has_lowest_limits: true, repeats_proposals: false, ..setup });
+    let renamed = |file| {
+        let upload = Upload { file, sender: Sender::North, path: PATH, contents: 1, way: Way::Renamed };
+        Action::Partner(PartnerAction::Upload(upload))
+    };
+    let twins = [renamed(1), Action::Work, renamed(2), twin(3), Action::WorkPartly { on: Target::Run(3), moves: 6 }];
+    let request = Action::Operator(OperatorAction::Request(Verb::Replace, Target::Run(3)));
+    let decision = [request, Action::Work, Action::Operator(OperatorAction::ApproveOldest), twin(7)];
+    for action in [&twins[..], &decision].concat() {
+        world.act(action);
+    }
+    world.finish();
+    assert_eq!(world.ledger.violations, []);
+}
