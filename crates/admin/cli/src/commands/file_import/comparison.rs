@@ -131,11 +131,17 @@ pub(super) fn compare(tree: &SourceTree, stored: &BTreeMap<String, FileView>, ru
             }
         }
     }
+    // A subfolder of the former source has none of the imported paths, but some of their ends.
+    let is_in_subfolder = |path: &str| path.match_indices('/').any(|(at, _)| tree.files.contains_key(&path[at + 1..]));
+    let imported = || stored.iter().filter(|(_, file)| file.is_imported);
+    let is_other_source = imported().all(|one| is_gone(&one)) && imported().any(|(path, _)| is_in_subfolder(path));
     for (path, file) in stored.iter().filter(is_gone) {
         if likenesses(file).iter().any(|one| moved.contains(one)) {
             work.leave(path, "the source has such a file under another name, so it may have been moved here; it stays");
         } else if tree.is_empty() {
             work.leave(path, "the source is empty, as a disk that is not mounted would be; it stays");
+        } else if is_other_source {
+            work.leave(path, "the source looks like a subfolder of the one that was imported before; it stays");
         } else if rules.deletes {
             work.remove.push(file.path.clone());
         } else if tree.is_passed_on(path) {

@@ -31,6 +31,8 @@ fn unknown_conditions_disable_the_account() {
         ("/etc/nologin", "", "/etc/nologin"),
         ("/etc/default/ssh", "SSHD_OPTS=\"-o DenyUsers=ann\"", "with -o or -f"),
         ("/etc/systemd/system/ssh.service.d/a.conf", "ExecStart=/usr/sbin/sshd -Df /other", "with -o or -f"),
+        ("/lib/systemd/system/ssh.service", "ExecStart=/usr/sbin/sshd -D -o DenyUsers=ann", "with -o or -f"),
+        ("/etc/iptables/rules.v4", "-A INPUT -s 192.0.2.0/24 -p tcp --dport 22 -j ACCEPT", "reach sshd"),
         ("/etc/hosts.deny", "sshd: .example.org\n", "rule 1 of /etc/hosts.deny"),
         ("/etc/hosts.deny", "->hosts.deny", "more than 40 links"),
         ("/etc/hosts.allow", "ALL: ALL: aclexec /bin/check\n", "hosts.allow"),
