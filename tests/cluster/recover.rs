@@ -98,7 +98,8 @@ fn everything(path: &Path) -> Result<BTreeMap<PathBuf, (u32, [i64; 4])>> {
 
 /// Like [`everything`], without the notes that a recovery leaves for later ones.
 fn without_notes(folder: &Path) -> Result<BTreeMap<PathBuf, (u32, [i64; 4])>> {
-    let is_note = |name: &str| name == "late-files.json" || name.starts_with("restored-counters-");
+    let is_note =
+        |name: &str| ["late-files.json", "continued.json"].contains(&name) || name.starts_with("restored-counters-");
     let mut found = everything(folder)?;
     found.retain(|path, _| path != folder && !path.file_name().is_some_and(|name| is_note(&name.to_string_lossy())));
     Ok(found)
@@ -170,6 +171,7 @@ async fn the_last_surviving_node_of_three_becomes_a_new_cluster() -> Result<()> 
     assert_eq!(serde_json::from_slice::<Value>(&fs::read(attempt.new.join("recovery.json"))?)?, findings);
     assert_eq!(without_notes(&attempt.old)?, before);
     assert!(attempt.old.join("late-files.json").exists(), "a later restore of late files must know of this recovery");
+    assert!(attempt.old.join("continued.json").exists(), "the survivor must not start again");
     assert!(attempt.new.join("original.json").exists(), "the first start asks the original again");
     finds_small_files_in_the_log(&attempt)?;
 

@@ -187,6 +187,8 @@ async fn a_stopped_copy_contacts_no_other_system_until_it_is_started() -> Result
     copy.cluster.wait_ready(0).await?;
     let joined = copy.cluster.add_node().await?;
     assert_eq!(copy.get(joined, "alice", "before").await?.1.len(), 100_000);
+    // Existing clusters accept uploads in a copy.
+    copy.run("param set Delivery.whenInDoubt deliver").await?;
     copy.upload(joined, "bob", "since", vec![2]).await?;
     copy.run("acme renew public").await?;
     for name in ["partner", "av", "post", "db", "cold", "corp", "sso"] {
@@ -216,8 +218,9 @@ async fn a_stopped_copy_contacts_no_other_system_until_it_is_started() -> Result
         Ok(Some(()))
     })
     .await?;
-    assert_eq!((copy.status_of(0).await?.isolated_since, former_node.count()), (None, 1));
-    Ok(())
+    assert_eq!(copy.status_of(0).await?.isolated_since, None);
+    // The first connection was the question whether the original works.
+    wait_until("the copy announces itself", DEADLINE, async || Ok((former_node.count() > 1).then_some(()))).await
 }
 
 #[tokio::test]
@@ -262,6 +265,45 @@ async fn a_restored_node_starts_only_after_its_original_has_stopped() -> Result<
     let continued =
         shown.split_once("restore at ").and_then(|(_, rest)| rest.split_once(',')).context(shown.clone())?.0;
     ensure!(continued.parse::<jiff::Timestamp>()?.as_second() > second, "the lost period ends at {continued}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn an_original_that_returns_after_a_restore_stops_for_good() -> Result<()> {
+    let mut original = Scene::start_with(1, &[]).await?;
+    original.partner("alice", &[]).await?;
+    original.partner("host", &[]).await?;
+    original.run("route set alice --step publish=host").await?;
+    let backup = Backup::of(&original).await?;
+    original.cluster.nodes[0].kill()?;
+    let (mut restored, _) = backup.restore_folder(&[], &[]).await?;
+    restored.cluster.start_node(0)?;
+    restored.cluster.wait_ready(0).await?;
+
+    let config = original.cluster.nodes[0].config_file().display().to_string();
+    let check_refusal = || {
+        let refused = flotilla(&["run", "--config", &config])?;
+        let reason = String::from_utf8_lossy(&refused.stderr);
+        ensure!(refused.status.code() == Some(71) && reason.contains("has continued this cluster"), "{refused:?}");
+        Ok(())
+    };
+    check_refusal()?;
+    restored.cluster.nodes[0].kill()?;
+    check_refusal()?;
+
+    std::fs::remove_file(original.cluster.nodes[0].dir.join("continued.json"))?;
+    original.cluster.start_node(0)?;
+    original.cluster.wait_ready(0).await?;
+    Ok(())
+}
+
+#[tokio::test]
+async fn an_isolated_copy_acknowledges_no_upload() -> Result<()> {
+    let original = Scene::start_with(1, &[]).await?;
+    original.partner("alice", &[]).await?;
+    let (copy, _) = Backup::of(&original).await?.restore(&["--stopped"], &[]).await?;
+    let refusal = copy.upload(0, "alice", "pay.xml", b"100".to_vec()).await.err().context("the copy took the file")?;
+    ensure!(format!("{refusal:#}").contains("accepts no uploads"), "{refusal:#}");
     Ok(())
 }
 

@@ -17,7 +17,7 @@ use crate::data_dir::DataDir;
 use crate::service_manager::ServiceManager;
 use crate::setup::restore::{HandOverUndone, WaiverDisproved, WorkingOriginal};
 use crate::signals::Signals;
-use crate::succession::Superseded;
+use crate::succession::{Continuation, Superseded};
 use crate::upgrade::{ClosedSite, OlderPeers};
 use crate::{addresses, shutdown};
 
@@ -28,7 +28,7 @@ pub enum RunEnd {
     Stopped,
     /// A critical component has failed, and the other nodes take over.
     Fatal(String),
-    /// The node was removed from the cluster, or the reserve has replaced the cluster; restarting it does not help.
+    /// The node was removed from the cluster, or the reserve or a recovery has replaced the cluster; restarting it does not help.
     Removed(String),
     /// The node's data is damaged; restarting it does not help.
     Damaged(anyhow::Error),
@@ -64,7 +64,10 @@ async fn live(
 ) -> Result<RunEnd> {
     let dir = DataDir::new(&config.node.data_dir);
     let end = live_until(config, file, signals, log, loops, console).await?;
-    if let RunEnd::Removed(reason) = &end {
+    // An operator may take a recovery back, by deleting its one marker.
+    if let RunEnd::Removed(reason) = &end
+        && !dir.continued_file().exists()
+    {
         // The marker file makes a restarted node exit immediately.
         dir.write(&dir.removed_file(), reason.as_bytes())?;
     }
@@ -93,7 +96,7 @@ async fn live_until(
     let node = tokio::select! {
         node = Node::start(config, file, log, loops, console) => match node {
             Ok(node) => node,
-            Err(error) if error.is::<Removed>() => return Ok(RunEnd::Removed(error.to_string())),
+            Err(error) if error.is::<Removed>() || error.is::<Continuation>() => return Ok(RunEnd::Removed(error.to_string())),
             Err(error) if error.is::<Superseded>() => {
                 spread_notice(&dir, error.downcast_ref()).await;
                 return Ok(RunEnd::Removed(error.to_string()));
@@ -114,6 +117,7 @@ async fn live_until(
     let succession = Arc::clone(&node.succession);
     let end = tokio::select! {
         superseded = succession.superseded() => RunEnd::Removed(superseded.to_string()),
+        continuation = succession.continuations.accepted() => RunEnd::Removed(continuation.to_string()),
         () = signals.stop() => RunEnd::Stopped,
         () = removal.happened() => RunEnd::Removed(Removed(node.id).to_string()),
         reason = node.consensus.diverged() => RunEnd::Diverged(reason),

@@ -28,7 +28,7 @@ pub struct NodeStatus {
     pub actors: Vec<ActorStatus>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub integration_problems: Vec<super::IntegrationProblem>,
-    /// The cluster ports of nodes that run as a second cluster after a promotion, and that this node has heard in the last 30 s.
+    /// The cluster ports of nodes that run as a second cluster after a recovery, and that this node has heard in the last 30 s.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rival_nodes: Vec<String>,
     /// Nodes before release 0.10 omit this field.

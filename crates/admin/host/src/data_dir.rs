@@ -11,6 +11,8 @@
 //! promoting       a promotion is decided, and the next start finishes it
 //! promotion.json  what a promotion found
 //! superseded.json the reserve has replaced this node's cluster
+//! continued.json  a recovery has continued this node's cluster elsewhere
+//! announcement.json  what a restored node tells its original
 //! late-files.json the clusters that have received this folder's late files
 //! raft.diverged/  logs that contradicted the cluster's
 //! four-eyes.json  present while four eyes is on
@@ -126,6 +128,15 @@ impl DataDir {
     /// Marks a node whose cluster was replaced by its reserve.
     pub fn superseded_file(&self) -> PathBuf {
         self.root.join("superseded.json")
+    }
+
+    /// Marks a node whose cluster a recovery has continued elsewhere.
+    pub fn continued_file(&self) -> PathBuf {
+        self.root.join("continued.json")
+    }
+
+    pub fn announcement_file(&self) -> PathBuf {
+        self.root.join("announcement.json")
     }
 
     pub fn late_receivers_file(&self) -> PathBuf {

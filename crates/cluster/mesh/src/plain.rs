@@ -32,6 +32,8 @@ pub enum PlainRequest {
     Notice { sealed: Vec<String> },
     /// From an old node that has stopped.
     Receipt { receipts: Vec<String> },
+    /// A restore or a recovery has continued the receiver's cluster.
+    Announcement { sealed: Vec<String> },
 }
 
 /// The answer to a [`PlainRequest`]. New variants go at the end.
@@ -59,7 +61,10 @@ pub(crate) trait PlainMessage: Serialize + DeserializeOwned {
 impl PlainMessage for PlainRequest {
     fn proofs(&self) -> &[String] {
         match self {
-            Self::Inquiry { proofs } | Self::Notice { sealed: proofs } | Self::Receipt { receipts: proofs } => proofs,
+            Self::Inquiry { proofs }
+            | Self::Notice { sealed: proofs }
+            | Self::Receipt { receipts: proofs }
+            | Self::Announcement { sealed: proofs } => proofs,
         }
     }
 }
@@ -180,6 +185,7 @@ mod tests {
         assert_encoding(PlainRequest::Inquiry { proofs: list() }, b"\0\x01\x02ab").await;
         assert_encoding(PlainRequest::Notice { sealed: list() }, b"\x01\x01\x02ab").await;
         assert_encoding(PlainRequest::Receipt { receipts: list() }, b"\x02\x01\x02ab").await;
+        assert_encoding(PlainRequest::Announcement { sealed: list() }, b"\x03\x01\x02ab").await;
         assert_encoding(PlainAnswer::Refused, b"\0").await;
         assert_encoding(PlainAnswer::Member { has_primary: true, is_closed: false }, b"\x01\x01\0").await;
         assert_encoding(PlainAnswer::Replaced { sealed: list() }, b"\x02\x01\x02ab").await;

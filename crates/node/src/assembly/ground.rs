@@ -23,7 +23,7 @@ use crate::data_dir::{DataDir, Identity};
 use crate::root_key::open_at_start;
 use crate::setup::restore::check_finished;
 use crate::setup::{finish_promotion, random_number};
-use crate::succession::{Succession, Superseded};
+use crate::succession::{Continuation, Continuations, Succession, Superseded};
 use crate::tls_ports::PortCredentials;
 use crate::upgrade::survey;
 use crate::wiring::{MeshHandler, MeshTransport};
@@ -53,6 +53,9 @@ impl Ground {
         check_finished(&dir)?;
         if let Some(superseded) = Superseded::read(&dir)? {
             return Err(superseded.into());
+        }
+        if let Some(continuation) = Continuation::read(&dir)? {
+            return Err(continuation.into());
         }
         finish_promotion(&dir)?;
         let identity: Option<Identity> = dir.read_json(&dir.identity_file())?;
@@ -140,8 +143,6 @@ impl Core {
             ..ConsensusConfig::new(ground.identity.node)
         };
         let consensus = Consensus::start(config, disk, transport).await?;
-        // The handler was just created, so the cell is still empty.
-        let _ = handler.consensus.set(consensus.clone());
         let log = Arc::new(consensus.clone());
         let http = Arc::new(HttpClients::new(ground.receivers.clone()));
         let secrets = ground.secrets.clone();
@@ -162,10 +163,19 @@ impl Core {
             consensus: consensus.clone(),
             dialler: dialler.clone(),
             superseded: Default::default(),
+            continuations: Continuations::default(),
             rivals: Arc::default(),
         });
+        // The handler was just created, so its cells are still empty.
         let _ = handler.succession.set(Arc::clone(&succession));
         succession.ask_reserves().await?;
+        tokio::select! {
+            biased;
+            waited = succession.wait_for_announcement() => waited?,
+            () = mesh.accept() => return Err(anyhow!("the cluster port has closed")),
+        }
+        // Until here, the requests of other members are refused.
+        let _ = handler.consensus.set(consensus.clone());
         Ok(Self { handler, mesh, consensus, log, http, services, succession })
     }
 }

@@ -93,7 +93,8 @@ impl Node {
     ) -> Result<Self> {
         let started = StartTime { instant: Instant::now(), unix_ms: now_ms() };
         let ground = Ground::read(config, node_file)?;
-        crate::setup::restore::OriginalCluster::check_stopped(&ground.dir, &ground.pki).await?;
+        let address = ground.config.cluster.advertise.to_string();
+        crate::setup::restore::OriginalCluster::check_stopped(&ground.dir, &ground.pki, &address).await?;
         let id = ground.identity.node;
         let dialler = addresses::dialler(&ground.dir);
         let is_outdated = ground.check_peers(&dialler).await?;
@@ -196,6 +197,7 @@ async fn take_part(parts: &Parts) -> Result<()> {
     tokio::select! {
         took_part = unless_failed(consensus, &parts.facts.supervisor, taking_part) => took_part,
         () = parts.removal.happened() => Err(Removed(id).into()),
+        continuation = parts.core.succession.continuations.accepted() => Err(continuation.into()),
         superseded = parts.core.succession.superseded() => Err(superseded.into()),
         reason = consensus.diverged() => {
             // The log's files are about to be moved.

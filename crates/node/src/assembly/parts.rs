@@ -224,6 +224,8 @@ impl Parts {
         })));
         let succession = Arc::clone(&core.succession);
         tasks.push(tokio::spawn(loops.keep("old-site", move || Arc::clone(&succession).send_notices())));
+        let succession = Arc::clone(&core.succession);
+        tasks.push(tokio::spawn(loops.keep("original", move || Arc::clone(&succession).announce())));
         let edges = Arc::clone(&self.edges);
         tasks.push(tokio::spawn(loops.keep("edges", move || Arc::clone(&edges).keep())));
         let consensus = core.consensus.clone();

@@ -13,7 +13,7 @@ use crate::shutdown;
 use crate::testing::wait_until;
 
 /// The loops of a node without peers. `memory` belongs to the process; traces and links are tested in their own crates.
-const KNOWN: [&str; 45] = [
+const KNOWN: [&str; 46] = [
     "alerts",
     "approval-mail",
     "audit-log",
@@ -41,6 +41,7 @@ const KNOWN: [&str; 45] = [
     "object-deletions",
     "object-stores",
     "old-site",
+    "original",
     "peer-addresses",
     "proposals",
     "rebalancing",

@@ -1,4 +1,4 @@
-//! Stops the old cluster after its reserve has been promoted.
+//! Stops the old cluster after its reserve has been promoted, or a restore has continued it.
 //!
 //! The new cluster sends each old address a notice that is sealed under the old cluster's secret. A node that receives the notice stops for
 //! good. This is no fence: a cluster that is cut off from the new one receives nothing, and keeps running.
@@ -8,8 +8,12 @@
 //! | `proofs` | what makes an inquiry, a notice and a receipt credible |
 //! | `old_site` | how a node learns that it was replaced, and stops |
 //! | `new_site` | sends the notices and records the receipts |
+//! | `announcement` | a restored node tells its original that it has taken over |
+//! | `continued` | how that original stops |
 //! | `rivals` | the nodes of a second cluster that keep running |
 
+mod announcement;
+mod continued;
 mod new_site;
 mod old_site;
 mod proofs;
@@ -30,6 +34,8 @@ use tokio::time::timeout;
 use crate::ReserveProgress;
 use crate::data_dir::DataDir;
 
+pub(crate) use announcement::Announcement;
+pub(crate) use continued::{Continuation, Continuations};
 pub(crate) use old_site::Superseded;
 pub(crate) use proofs::Proofs;
 pub(crate) use rivals::Rivals;
@@ -48,6 +54,7 @@ pub(crate) struct Succession {
     pub(crate) dialler: Dialler,
     /// Set when this node has accepted a notice.
     pub(crate) superseded: watch::Sender<Option<Superseded>>,
+    pub(crate) continuations: Continuations,
     pub(crate) rivals: Arc<Rivals>,
 }
 
@@ -67,6 +74,7 @@ impl Succession {
         match request {
             PlainRequest::Inquiry { proofs } => self.answer_inquiry(&proofs).await,
             PlainRequest::Notice { sealed } => self.accept(sealed),
+            PlainRequest::Announcement { sealed } => self.answer_announcement(&sealed).await,
             PlainRequest::Receipt { receipts } => {
                 if self.record_receipts(&receipts).await {
                     PlainAnswer::Noted
@@ -91,7 +99,8 @@ impl Succession {
         if let Some(sealed) = sealed {
             return PlainAnswer::Replaced { sealed };
         }
-        let has_primary = self.has_primary().await;
+        // Nodes that start together must not take each other for a working cluster.
+        let has_primary = !self.continuations.is_starting() && self.has_primary().await;
         // Only a reserve has this file.
         if !has_primary && let Ok(Some(progress)) = ReserveProgress::read(&self.dir) {
             return PlainAnswer::Reserve { complete_ms: progress.complete_ms };

@@ -7,6 +7,10 @@ use flotilla_mesh::PlainRequest;
 use flotilla_model::{Member, NodeId, OldNode, Promotion, PromotionNotice};
 use flotilla_pki::{Key, Purpose, SecretSet, constant_time_eq};
 use ring::digest::{SHA256, digest};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::Continuation;
 
 /// Makes and verifies the proofs of one cluster. There is one for each secret, because the clusters may be at different steps of a rotation.
 pub(crate) struct Proofs {
@@ -43,19 +47,39 @@ impl Proofs {
     }
 
     pub(crate) fn notice_of(&self, promotion: &Promotion) -> anyhow::Result<PromotionNotice> {
-        let statement = serde_json::to_vec(promotion)?;
-        let seal = |key: &Key| key.seal(self.cluster.as_bytes(), &statement).map(hex::encode);
         Ok(PromotionNotice {
             promotion: promotion.clone(),
-            sealed: self.sealing_keys.iter().map(seal).collect::<Result<_, _>>()?,
+            sealed: self.seal(self.cluster.as_bytes(), promotion)?,
             inquiry_hashes: hashes(&self.macs("inquiry", promotion.node)),
         })
     }
 
     /// The promotion that has replaced this cluster, if the notice proves one.
     pub(crate) fn open_notice(&self, sealed: &[String]) -> Option<Promotion> {
-        let open =
-            |copy: Vec<u8>| self.sealing_keys.iter().find_map(|key| key.open(self.cluster.as_bytes(), &copy).ok());
+        self.open(self.cluster.as_bytes(), sealed)
+    }
+
+    /// Differs from the context of a notice, so that neither passes for the other.
+    fn context_of_announcement(&self) -> Vec<u8> {
+        format!("announcement {}", self.cluster).into_bytes()
+    }
+
+    pub(super) fn announcement_of(&self, continuation: &Continuation) -> anyhow::Result<Vec<String>> {
+        self.seal(&self.context_of_announcement(), continuation)
+    }
+
+    pub(super) fn open_announcement(&self, sealed: &[String]) -> Option<Continuation> {
+        self.open(&self.context_of_announcement(), sealed)
+    }
+
+    fn seal(&self, context: &[u8], statement: &impl Serialize) -> anyhow::Result<Vec<String>> {
+        let statement = serde_json::to_vec(statement)?;
+        let seal = |key: &Key| key.seal(context, &statement).map(hex::encode);
+        Ok(self.sealing_keys.iter().map(seal).collect::<Result<_, _>>()?)
+    }
+
+    fn open<T: DeserializeOwned>(&self, context: &[u8], sealed: &[String]) -> Option<T> {
+        let open = |copy: Vec<u8>| self.sealing_keys.iter().find_map(|key| key.open(context, &copy).ok());
         let statement = sealed.iter().filter_map(|copy| hex::decode(copy).ok()).find_map(open)?;
         serde_json::from_slice(statement.as_slice()).ok()
     }

@@ -84,7 +84,7 @@ pub(crate) use repeated_uploads::{
 pub use report::{Consequence, Effect, RecoveryReport, Way, latest_report};
 pub use restore_point::restore_gaps_ms;
 pub use restored::NewHome;
-pub use routine::{Waivers, report_after_late_files, withdraw_waivers};
+pub use routine::{Waivers, exchanges_files, report_after_late_files, withdraw_waivers};
 
 /// The record of a restore of late files, and the use of the counters.
 #[derive(Clone, Default)]

@@ -123,7 +123,7 @@ pub fn withdraw_waivers(state: &mut State) -> Result<(), Rejection> {
 }
 
 /// Whether a route, a schedule or an open run delivers or fetches files. A run keeps its steps when its route changes.
-fn exchanges_files(state: &State) -> bool {
+pub fn exchanges_files(state: &State) -> bool {
     let exchanges = |step: &Step| step.passes_file_on() || matches!(step, Step::Action { kind: ActionKind::Fetch, .. });
     let own = state.routes.file_routes().values().chain(state.routes.kind_routes().values());
     let shared = state.routes.shared_routes().values().map(|row| &row.route);

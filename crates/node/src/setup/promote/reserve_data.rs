@@ -14,7 +14,7 @@ use crate::root_key::open_configured_store;
 use crate::setup::recover::Inventory;
 use crate::setup::restore::{add_unrecorded_losses, report_of, skip_counters};
 use crate::setup::{ContinuedCounter, MissingFile, RestoreError, random_number};
-use crate::succession::{Proofs, Superseded};
+use crate::succession::{Continuation, Proofs, Superseded};
 
 /// The small files of a reserve's folder.
 pub(super) struct ReserveFolder {
@@ -35,6 +35,9 @@ impl ReserveFolder {
         let identity = identity.ok_or_else(|| PromoteError::NotReserve { folder: dir.root().to_owned() })?;
         if let Some(superseded) = Superseded::read(&dir)? {
             return Err(PromoteError::Replaced { address: superseded.promotion.mesh_address });
+        }
+        if let Some(continuation) = Continuation::read(&dir)? {
+            return Err(PromoteError::failed(continuation));
         }
         if dir.removed_file().exists() {
             return Err(PromoteError::Removed);

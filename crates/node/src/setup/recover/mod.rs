@@ -1,7 +1,7 @@
 //! Creates the first node of a new cluster from the folder of a node whose cluster cannot continue.
 //!
 //! A recovery is a restore from another source. It first reads everything and reports what is missing; only then does it write. The
-//! folders that it reads stay unchanged, apart from a note of the counters in the survivor's.
+//! folders that it reads stay unchanged, apart from notes of the counters and of the new cluster.
 //!
 //! | file | subject |
 //! |---|---|
@@ -38,6 +38,7 @@ use super::restore::{
 };
 use crate::data_dir::{DataDir, DataDirError};
 use crate::root_key::{RootKeyError, open_folder};
+use crate::succession::Continuation;
 
 pub(super) use contents::Inventory;
 pub use contents::{ContentTotals, Loss};
@@ -103,6 +104,11 @@ pub enum RecoverError {
          keep using it, stop it, or add --stopped for an isolated copy"
     )]
     UnknownNode { address: String },
+    #[error(
+        "a node answers at {address:?}, where an earlier recovery has continued this cluster, and a second one would deliver files twice: \
+         keep using it, stop it, or add --stopped for an isolated copy"
+    )]
+    RecoveredBefore { address: String },
     #[error("the recovery ended unexpectedly: {reason}")]
     Failed { reason: String },
 }
@@ -241,6 +247,10 @@ impl RecoveryPlan {
         add_findings(&mut made.recovery, &findings);
         if let Some(new) = u128::from_str_radix(&made.cluster_id, 16).ok().filter(|_| !options.is_stopped) {
             super::promote::note_recovery(&recovery.survivor.dir, lineage, new);
+            let continuation = Continuation { address: options.place.mesh_address(), since_ms: now_ms() };
+            for folder in std::iter::once(&recovery.survivor).chain(&recovery.others) {
+                continuation.mark(&folder.dir);
+            }
         }
         unfinished.finish()?;
         Ok((made, findings))

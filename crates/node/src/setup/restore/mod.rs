@@ -53,7 +53,7 @@ pub(crate) use folder::check_finished;
 pub(super) use folder::{Unfinished, bytes_below};
 pub use follow_up::{ContinuedCounter, FollowUp};
 pub(super) use follow_up::{guard_warning, skip_counters};
-pub(crate) use original::{HandOverUndone, OriginalCluster, WaiverDisproved, WorkingOriginal};
+pub(crate) use original::{ANSWER_TIMEOUT, HandOverUndone, OriginalCluster, WaiverDisproved, WorkingOriginal};
 pub use safeguards::SafeguardOptions;
 pub(super) use safeguards::{add_unrecorded_losses, report_of};
 pub(super) use sealed::unopened;

@@ -19,10 +19,10 @@ use serde::{Deserialize, Serialize};
 use super::RestoreOptions;
 use crate::addresses;
 use crate::data_dir::{DataDir, DataDirError, Identity};
-use crate::succession::{Proofs, ask};
+use crate::succession::{Announcement, Proofs, ask};
 
 /// Generous, because a primary that is only slow must not count as lost.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// A start that follows its restore this closely leaves the lost period as it is, and saves the rewriting of a large state.
 const PROMPT_START_MS: u64 = 60_000;
 const FORMAT_VERSION: u32 = 1;
@@ -158,7 +158,7 @@ impl OriginalCluster {
     }
 
     /// Refuses the first start of a restored node while the original works. It may have worked until now, so the lost period ends here.
-    pub(crate) async fn check_stopped(dir: &DataDir, pki: &Store) -> anyhow::Result<()> {
+    pub(crate) async fn check_stopped(dir: &DataDir, pki: &Store, own_address: &str) -> anyhow::Result<()> {
         let Some(original) = Self::unasked_in(dir)? else { return Ok(()) };
         let secrets = pki.load_secrets()?;
         if original.is_for_planned_switch {
@@ -167,6 +167,7 @@ impl OriginalCluster {
         }
         if !original.is_for_promotion {
             original.check(dir, &secrets, &[]).await?;
+            original.prepare_announcement(dir, &secrets, own_address)?;
         } else if original.runs_pending_steps && original.find_working(dir, &secrets, &[]).await.is_some() {
             let log_folder = dir.raft();
             tokio::task::spawn_blocking(move || withdraw_waivers(&log_folder)).await??;
@@ -180,6 +181,19 @@ impl OriginalCluster {
             let log_folder = dir.raft();
             tokio::task::spawn_blocking(move || extend_lost_period(&log_folder, now_ms)).await??;
         }
+        Ok(Self::remove_note(dir)?)
+    }
+
+    fn prepare_announcement(&self, dir: &DataDir, secrets: &SecretSet, own_address: &str) -> anyhow::Result<()> {
+        let addresses = self.members.iter().map(|(_, address)| address.clone()).collect();
+        Announcement::prepare(dir, &Proofs::new(secrets, &self.cluster_id), own_address, addresses)
+    }
+
+    /// Replaces the note of a copy whose isolation has ended with an announcement.
+    pub(crate) fn take_over_as_copy(dir: &DataDir, secrets: &SecretSet, own_address: &str) -> anyhow::Result<()> {
+        let note = dir.read_versioned::<Self>(&note_file(dir), FORMAT_VERSION)?;
+        let Some(original) = note.filter(|note| note.is_for_isolated_copy) else { return Ok(()) };
+        original.prepare_announcement(dir, secrets, own_address)?;
         Ok(Self::remove_note(dir)?)
     }
 

@@ -215,6 +215,7 @@ impl Caller {
 
     /// Authorises an operation against the given state. This is the only source of permits.
     pub fn authorise(&self, state: Arc<State>, operation: Operation) -> Result<Permit, Problem> {
+        contents::check_isolation(&state, &operation)?;
         if let Some(guest) = self.guest() {
             self.partners.refuse_expired_state()?;
             return guest.authorise(self, state, operation);

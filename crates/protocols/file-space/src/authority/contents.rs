@@ -122,6 +122,16 @@ pub(super) fn check_routable(
     }
 }
 
+/// An isolated copy delivers nothing, and is usually deleted after its test.
+pub(super) fn check_isolation(state: &State, operation: &Operation) -> Result<(), Problem> {
+    let is_upload = matches!(operation, Operation::Write { .. } | Operation::SendPiece { .. });
+    if is_upload && state.is_isolated() && state.parameters.asks_when_in_doubt() {
+        let detail = "this is a copy for testing a backup, and accepts no uploads: use the usual address";
+        return Err(Problem::new(&codes::STANDBY, detail));
+    }
+    Ok(())
+}
+
 fn held(path: &str) -> Problem {
     Problem::new(&codes::FILE_HELD, format!("/{path} has not been scanned yet")).retry_after_s(RETRY_AFTER_S)
 }

@@ -25,6 +25,7 @@ use super::receivers::{are_mixed, are_originals, note_receiver};
 use super::{OldFolders, PromoteError, RestoreResult, RestoredItem, RestoredLateFiles};
 use crate::data_dir::DataDir;
 use crate::setup::promote::blocking;
+use crate::succession::Continuation;
 
 /// Two comparisons make the changes, and a third confirms them. The others are for rows that change meanwhile.
 const ROUNDS_MAX: usize = 10;
@@ -95,9 +96,19 @@ pub async fn restore_late_files(
     }
     let recovery::Parting { promotion, has_later_gap, .. } = parting;
     let new_lineage = recovery::lineage(&new);
+    let address = new.members.values().next().map(|member| member.mesh_address.clone()).unwrap_or_default();
+    let continuation = Continuation { address, since_ms: promotion.promoted_ms };
+    // An isolated copy delivers nothing, and a node that has set its log aside belongs to the new cluster.
+    let replaces_nodes = !new.is_isolated() && folders.homes.is_empty();
     let (mut old, receivers) = blocking({
         let folders = Arc::clone(&folders);
-        move |_| Ok((folders.old_site(promotion)?, note_receiver(&folders.dirs, lineage, new_lineage)?))
+        move |_| {
+            let old = folders.old_site(promotion)?;
+            if replaces_nodes {
+                folders.dirs.iter().for_each(|dir| continuation.mark(dir));
+            }
+            Ok((old, note_receiver(&folders.dirs, lineage, new_lineage)?))
+        }
     })
     .await?;
     if may_have_rival && receivers.unnoted_folders > 0 {
