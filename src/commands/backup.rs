@@ -7,9 +7,10 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_api::{BackupPermission, VerifiedBackup, from_ms};
+use flotilla_api::{BackupPermission, DamagedBackup, VerifiedBackup, from_ms, to_ms};
 use flotilla_backup::{
-    ArchiveWriter, BackupFolder, Beginning, FORMAT_VERSION, FORMAT_VERSION_WITHOUT_BLAKE3, Meter, Password, Source,
+    ArchiveError, ArchiveWriter, BackupFolder, Beginning, FORMAT_VERSION, FORMAT_VERSION_WITHOUT_BLAKE3, Meter,
+    Password, Source, beginning_of,
 };
 use flotilla_cli::call;
 use flotilla_cli::connection::connect;
@@ -22,7 +23,7 @@ use flotilla_cli::whole_file::WholeFile;
 use flotilla_client::{Client, ClientError};
 use flotilla_clock::now_ms;
 use flotilla_files::MissingFiles;
-use flotilla_node::setup::{Verified, lost_key_warning, verify};
+use flotilla_node::setup::{RestoreError, Verified, lost_key_warning, verify};
 use serde::Serialize;
 use tokio::runtime::Handle;
 use zeroize::Zeroizing;
@@ -102,7 +103,20 @@ async fn verify_archive(
 ) -> Result<()> {
     let connection = &arguments.connection;
     let names_cluster = connection.config.is_some() || connection.profile.is_some() || !connection.url.is_empty();
-    let verified = check(archive, password).await?;
+    let source = source(archive)?;
+    let path = source.path.clone().filter(|_| names_cluster);
+    let verified = match check(source, password.clone()).await {
+        Ok(verified) => verified,
+        Err(error) => {
+            if let (Some(path), RestoreError::Archive(cause)) = (path, &error) {
+                match describe_damaged(&path, archive.is_dir(), cause, password.as_deref()) {
+                    Some(backup) => remark(&record_damage(arguments, &backup).await),
+                    None => remark("the cluster keeps its record, because the error proves no damage to that backup"),
+                }
+            }
+            return Err(coded(CHECK_FAILED, error));
+        }
+    };
     answer(format, &verified, |verified| {
         let but = if verified.is_whole() { "" } else { ", but it is INCOMPLETE" };
         format!("{} can be restored{but}\n\n{}", archive.display(), told(verified))
@@ -111,6 +125,47 @@ async fn verify_archive(
         record(&connect(connection)?, &verified).await?;
     }
     Ok(())
+}
+
+/// `None` if the error proves no damage to a backup. `is_newest` means that a restore of the file's folder would choose it.
+fn describe_damaged(
+    path: &Path,
+    is_newest: bool,
+    cause: &ArchiveError,
+    password: Option<&Password>,
+) -> Option<DamagedBackup> {
+    /// A copy of an old archive has a new time, but no backup takes this long.
+    const BACKUP_MS_MAX: u64 = 12 * 3_600_000;
+    let modified_at = path.metadata().and_then(|file| file.modified()).ok()?.try_into().ok()?;
+    let Some(beginning) = beginning_of(path, password) else {
+        return (is_newest && cause.is_damage()).then_some(DamagedBackup { cluster_id: None, written_at: modified_at });
+    };
+
+    let written_at = match cause {
+        // The later archives of a folder share these contents.
+        ArchiveError::ContentsMissing { .. } | ArchiveError::DamagedContents { .. }
+            if path.with_file_name("contents").is_dir() =>
+        {
+            from_ms(now_ms())
+        }
+        // The password has opened the beginning, so a failure of the decryption is damage.
+        _ if cause.is_damage()
+            || matches!(cause, ArchiveError::Io(error) if error.kind() == io::ErrorKind::InvalidData) =>
+        {
+            from_ms(to_ms(beginning.started_at.parse().ok()?) + BACKUP_MS_MAX).min(modified_at)
+        }
+        _ => return None,
+    };
+    Some(DamagedBackup { cluster_id: Some(beginning.cluster_id), written_at })
+}
+
+/// Returns a sentence on the cluster's record.
+async fn record_damage(arguments: &BackupArguments, backup: &DamagedBackup) -> String {
+    let recording = async { call(connect(&arguments.connection)?.record_damaged_backup(backup).await) };
+    match recording.await {
+        Ok(_) => "the cluster now has no verified backup: make a new one, or verify another archive".to_owned(),
+        Err(error) => format!("the cluster keeps its record: {error:#}"),
+    }
 }
 
 /// The archive gets its name only after its verification, so that a restore never chooses a failed one.
@@ -130,7 +185,8 @@ async fn back_up_to_disk(
     let (mut made, whole) = back_up(arguments, client.clone(), whole, folder.as_ref(), password.clone()).await?;
     let mut verified = None;
     if !arguments.no_verify {
-        let checked = check(whole.temporary_path(), password).await;
+        let checked =
+            check(source(whole.temporary_path())?, password).await.map_err(|error| coded(CHECK_FAILED, error));
         verified = Some(checked.context("the new archive has failed its verification, and was not kept")?);
     }
     whole.finish()?;
@@ -291,13 +347,12 @@ pub(super) fn source(archive: &Path) -> Result<Source> {
     Source::open(archive).map_err(|error| coded(CHECK_FAILED, error))
 }
 
-async fn check(archive: &Path, password: Option<Arc<Password>>) -> Result<Verified> {
-    let source = source(archive)?;
+async fn check(source: Source, password: Option<Arc<Password>>) -> Result<Verified, RestoreError> {
     let meter = Arc::new(Meter::default());
     let total_bytes = AtomicU64::new(source.length.unwrap_or_default());
     let scratch = std::env::temp_dir();
     let work = tokio::spawn(verify(source, password, scratch, Arc::clone(&meter)));
-    metered("read", &meter, &total_bytes, work).await?.map_err(|error| coded(CHECK_FAILED, error))
+    metered("read", &meter, &total_bytes, work).await.unwrap_or(Err(RestoreError::Interrupted))
 }
 
 /// A readable summary of an archive.
@@ -315,7 +370,7 @@ pub(super) fn told(archive: &Verified) -> String {
         bytes(archive.content_bytes)
     );
     if !archive.missing.is_empty() {
-        text += &format!("\nwithout        {} contents that no node had", archive.missing.len());
+        text += &format!("\nwithout        {} contents that no node had, or that are damaged", archive.missing.len());
     }
     if !archive.files_without_contents.is_empty() {
         text += &format!("\nwarning        no contents for {}", archive.files_without_contents);

@@ -32,7 +32,8 @@ pub(super) async fn run(arguments: &RestoreArguments, format: Format) -> Result<
             later.display()
         );
     }
-    let source = source(&arguments.archive)?;
+    let mut source = source(&arguments.archive)?;
+    source.allows_missing = arguments.allow_missing;
     let meter = Arc::new(Meter::default());
     let total_bytes = AtomicU64::new(source.length.unwrap_or_default());
     let work = tokio::spawn(restore(options.clone(), source, password, Arc::clone(&meter)));

@@ -85,6 +85,17 @@ pub struct VerifiedBackup {
     pub taken_at: Timestamp,
 }
 
+/// Body of `POST cluster/backup/damaged`: an archive that has failed its verification.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DamagedBackup {
+    /// Absent if the damage hides it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster_id: Option<String>,
+    /// When the archive was finished, or a later time.
+    pub written_at: Timestamp,
+}
+
 /// The newest backup of this cluster that is complete and was verified.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct BackupStatus {

@@ -151,7 +151,8 @@ pub use audit_signature::{
 pub use authority::{AuthorityView, GenerateAuthority, ImportAuthorities, RemoveAuthorityQuery, RenewAuthority};
 pub use automation::{FeedPage, FeedQuery, QuarantineView, ScheduleRunView, ScheduleView, SchedulesQuery};
 pub use backup::{
-    BackupContent, BackupContentsRequest, BackupPermission, BackupStateRequest, BackupStatus, VerifiedBackup,
+    BackupContent, BackupContentsRequest, BackupPermission, BackupStateRequest, BackupStatus, DamagedBackup,
+    VerifiedBackup,
 };
 pub use certificate::{
     CertificateQuery, CertificateView, ExportCertificate, ExportFormat, ExportedCertificate, GenerateCertificate,

@@ -56,6 +56,7 @@ const DEEDS: &[(&str, &str)] = &[
     ("certificate.revoke", "revoked the certificate {}"),
     ("clock.confirm", "confirmed the nodes' clocks, and set {} to theirs"),
     ("cluster.backup", "made a backup"),
+    ("cluster.backup-damaged", "found the last backup damaged"),
     ("cluster.backup-verified", "verified a backup"),
     ("cluster.recover", "recovered {}"),
     ("cluster.restore", "restored the cluster from a backup"),

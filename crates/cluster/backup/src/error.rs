@@ -3,8 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 
-const FOLDER_REMEDY: &str =
-    "if the cluster still has the file, another backup into the same folder repairs it; otherwise use another backup";
+const FOLDER_REMEDY: &str = "if the cluster still has the file, another backup into the same folder repairs it; otherwise use another backup, or 'restore --allow-missing'";
 
 #[derive(Debug, thiserror::Error)]
 pub enum ArchiveError {
@@ -50,6 +49,18 @@ pub enum ArchiveError {
 }
 
 impl ArchiveError {
+    /// Whether the archive itself is unusable, rather than the way in which it was opened.
+    pub fn is_damage(&self) -> bool {
+        matches!(
+            self,
+            Self::NoArchive
+                | Self::CutOff
+                | Self::Damaged { .. }
+                | Self::ContentsMissing { .. }
+                | Self::DamagedContents { .. }
+        )
+    }
+
     pub(crate) fn damaged(part: &str, reason: impl ToString) -> Self {
         Self::Damaged { part: part.to_owned(), reason: reason.to_string() }
     }

@@ -40,7 +40,7 @@ pub use format::{
     Beginning, ContentName, End, FORMAT_VERSION, FORMAT_VERSION_WITHOUT_BLAKE3, PartSummary, SMALL_PART_BYTES,
     begin_part, end_of_parts, padding_after,
 };
-pub use read::{ContentSink, Meter, Restorable, Source, read, read_parts};
+pub use read::{ContentSink, Meter, Restorable, Source, beginning_of, read, read_parts};
 pub use sealing::Password;
 pub use state_file::StateFile;
 pub use write::ArchiveWriter;

@@ -31,6 +31,10 @@ pub struct Source {
     beside: Option<ContentFolder>,
     /// The size of the archive in bytes, if known; contents in the folder beside it are not counted.
     pub length: Option<u64>,
+    /// `None` for a stream.
+    pub path: Option<PathBuf>,
+    /// Contents that are absent or damaged are added to [`End::missing`], and do not fail the reading.
+    pub allows_missing: bool,
 }
 
 impl Source {
@@ -41,11 +45,11 @@ impl Source {
         let file = File::open(&path).map_err(wrong)?;
         let length = Some(file.metadata().map_err(wrong)?.len());
         let beside = path.parent().map(ContentFolder::beside);
-        Ok(Self { reader: Box::new(file), beside, length })
+        Ok(Self { reader: Box::new(file), beside, length, path: Some(path), allows_missing: false })
     }
 
     pub fn stream(reader: Box<dyn Read + Send>) -> Self {
-        Self { reader, beside: None, length: None }
+        Self { reader, beside: None, length: None, path: None, allows_missing: false }
     }
 }
 
@@ -101,6 +105,7 @@ pub fn read(
         seen: HashMap::new(),
         parts: Vec::new(),
         unsound: None,
+        allows_missing: source.allows_missing,
         found: ArchiveParts::default(),
     };
     let layer = open_layer(source.reader, password)?;
@@ -123,7 +128,7 @@ pub fn read_parts(
 }
 
 /// The first part of an archive, unverified.
-pub(crate) fn beginning_of(path: &Path, password: Option<&Password>) -> Option<Beginning> {
+pub fn beginning_of(path: &Path, password: Option<&Password>) -> Option<Beginning> {
     let mut archive = tar::Archive::new(open_layer(Box::new(File::open(path).ok()?), password).ok()?);
     let mut first = archive.entries().ok()?.raw(true).next()?.ok()?;
     let length = first.size();
@@ -191,6 +196,7 @@ struct ArchiveReader<'a> {
     parts: Vec<(String, PartSummary)>,
     /// The previous part, if its checksum is wrong. The next part must discard it.
     unsound: Option<ContentName>,
+    allows_missing: bool,
     found: ArchiveParts,
 }
 
@@ -200,12 +206,13 @@ impl ArchiveReader<'_> {
             return Err(ArchiveError::NoArchive);
         }
         if let Some(name) = self.unsound.take() {
-            let reason = "its checksum is wrong; copy the archive again, or use another one";
-            return if part == DISCARDED {
-                check_discard(length, bytes)
-            } else {
-                Err(ArchiveError::damaged(&name.part(), reason))
-            };
+            let reason =
+                "its checksum is wrong; copy the archive again, use another one, or use 'restore --allow-missing'";
+            if part == DISCARDED {
+                return check_discard(length, bytes);
+            } else if !self.allows_missing {
+                return Err(ArchiveError::damaged(&name.part(), reason));
+            }
         }
         if let Some(name) = ContentName::of_part(part) {
             let taken = self.content(&name, length, bytes);
@@ -265,7 +272,7 @@ impl ArchiveReader<'_> {
     ) -> Result<Restorable, ArchiveError> {
         let found = std::mem::take(&mut self.found);
         let beginning = found.beginning.ok_or(ArchiveError::NoArchive)?;
-        let end = found.end.ok_or(ArchiveError::CutOff)?;
+        let mut end = found.end.ok_or(ArchiveError::CutOff)?;
         for (part, summary) in self.parts.iter().filter(|(part, _)| part != END) {
             if end.parts.get(part) != Some(summary) {
                 return Err(ArchiveError::damaged(part, "its checksum is wrong"));
@@ -273,7 +280,7 @@ impl ArchiveReader<'_> {
         }
         let secrets = found.secrets.ok_or_else(|| ArchiveError::damaged(SECRETS, "it is missing"))?;
         let state = found.state.ok_or_else(|| ArchiveError::damaged(STATE, "it is missing"))?;
-        self.check_contents(&state, &end, beside, password)?;
+        self.check_contents(&state, &mut end, beside, password)?;
         Ok(Restorable { beginning, end, secrets, state })
     }
 
@@ -281,7 +288,7 @@ impl ArchiveReader<'_> {
     fn check_contents(
         &mut self,
         state: &StateFile,
-        end: &End,
+        end: &mut End,
         beside: Option<&ContentFolder>,
         password: Option<&Password>,
     ) -> Result<(), ArchiveError> {
@@ -295,7 +302,9 @@ impl ArchiveReader<'_> {
             }
             // A damaged file stays in the folder if the backup had no copy to replace it with.
             let is_left_out = known_missing.contains(id);
-            if is_left_out && beside.is_none_or(|folder| folder.verify(&name, row.length, password).is_err()) {
+            let is_unusable = || beside.is_none_or(|folder| folder.verify(&name, row.length, password).is_err());
+            if (is_left_out || self.allows_missing) && is_unusable() {
+                end.missing.extend((!is_left_out).then(|| id.to_string()));
                 continue;
             }
             let Some(folder) = beside.filter(|folder| folder.path(&name).exists()) else {

@@ -222,6 +222,24 @@ fn archives_in_the_same_folder_share_their_content_files() {
     assert!(matches!(read_folder().err(), Some(ArchiveError::ContentsMissing { count: 3, .. })));
 }
 
+#[test]
+fn damaged_contents_can_be_left_out() {
+    let folder = tempfile::tempdir().unwrap();
+    back_up(folder.path(), "a.tar", None, &files());
+    std::fs::write(largest_file(folder.path()), "damaged").unwrap();
+    let mut whole = written(&beginning(), None, None, &files());
+    let run = whole.windows(64).position(|bytes| *bytes == files()[2].1[..64]).unwrap();
+    whole[run] ^= 1;
+
+    for mut source in [Source::open(folder.path()).unwrap(), Source::stream(Box::new(std::io::Cursor::new(whole)))] {
+        source.allows_missing = true;
+        let mut taken = Taken::default();
+        let restorable = read(source, None, folder.path(), &mut taken, &Meter::default()).unwrap();
+        assert_eq!(restorable.end.missing_contents(), [files()[2].0.id].into());
+        assert_eq!(taken.0.len(), 2);
+    }
+}
+
 fn back_up(folder: &Path, name: &str, password: Option<&Arc<Password>>, files: &[(ContentName, Vec<u8>)]) {
     std::fs::write(folder.join(name), written(&beginning(), password, Some(folder), files)).unwrap();
 }

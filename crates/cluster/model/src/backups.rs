@@ -5,8 +5,11 @@
 
 use crate::{Command, Feature, RecordOperation, State, parameter_names, parameters};
 
-/// The operation in the audit log.
+/// The operations in the audit log.
 const VERIFIED: &str = "cluster.backup-verified";
+const DAMAGED: &str = "cluster.backup-damaged";
+/// An archive is written just after the time of its state, by another clock.
+const CLOCK_DIFFERENCE_MS: u64 = 60_000;
 
 /// Why a backup cannot be recorded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -61,14 +64,31 @@ pub fn record(state: &State, cluster: &str, taken_ms: u64) -> Result<Command, Ba
     }))
 }
 
-pub(crate) fn is_record(state: &State, operation: &str) -> bool {
-    operation == VERIFIED && state.formats().has(Feature::SafeRecovery)
+/// The command that ends the record, unless the damaged archive was written before the recorded backup. The caller wraps it in `Attributed`.
+pub fn record_damage(state: &State, cluster: Option<&str>, written_ms: u64) -> Option<Command> {
+    if cluster.is_some_and(|id| id != cluster_id(state)) {
+        return None;
+    }
+    let taken_ms = last_verified_ms(state).filter(|at_ms| *at_ms <= written_ms.saturating_add(CLOCK_DIFFERENCE_MS))?;
+    Some(Command::Audit(RecordOperation {
+        operation: DAMAGED.to_owned(),
+        subject: format!("cluster {}", cluster_id(state)),
+        before: None,
+        after: Some(taken_ms.to_string()),
+    }))
 }
 
-/// Applies the command of [`record`]. The verification of an older archive leaves the record as it is.
-pub(crate) fn note_verified(state: &mut State, by: &str, taken: Option<&str>) {
-    let taken_ms = taken.and_then(|text| text.parse::<u64>().ok());
-    if let Some(taken_ms) = taken_ms.filter(|at_ms| Some(*at_ms) > last_verified_ms(state)) {
+pub(crate) fn is_record(state: &State, operation: &str) -> bool {
+    [VERIFIED, DAMAGED].contains(&operation) && state.formats().has(Feature::SafeRecovery)
+}
+
+/// Applies the command of [`record`] or [`record_damage`]. The verdict on an older archive leaves the record as it is.
+pub(crate) fn note_verdict(state: &mut State, by: &str, operation: &str, taken: Option<&str>) {
+    let Some(taken_ms) = taken.and_then(|text| text.parse::<u64>().ok()) else { return };
+    let recorded_ms = last_verified_ms(state);
+    if operation == DAMAGED && recorded_ms == Some(taken_ms) {
+        state.parameters.unset_without_history(parameter_names::VERIFIED_BACKUP);
+    } else if operation == VERIFIED && recorded_ms < Some(taken_ms) {
         let cluster = cluster_id(state);
         parameters::set_without_history(state, parameter_names::VERIFIED_BACKUP, cluster, by, taken_ms);
     }

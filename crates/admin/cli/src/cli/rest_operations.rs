@@ -24,6 +24,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("POST /cluster/backup", "backup"),
     ("POST /cluster/backup/state", "backup"),
     ("POST /cluster/backup/contents", "backup"),
+    ("POST /cluster/backup/damaged", "backup"),
     ("POST /cluster/backup/verified", "backup"),
     ("GET /cluster/primary", "primary show"),
     ("POST /cluster/primary/handover", "primary hand-over"),

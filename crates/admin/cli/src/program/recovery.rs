@@ -62,6 +62,9 @@ pub struct RestoreArguments {
     /// File with the archive's password, readable only by its owner (mode 0600).
     #[arg(long, value_name = "FILE")]
     pub archive_password_file: Option<PathBuf>,
+    /// Restore although the contents of some files are absent or damaged. These files are listed as unavailable.
+    #[arg(long)]
+    pub allow_missing: bool,
     /// Process no events and contact no other system until `flotilla processing start`. Use this to inspect a backup while the original cluster is
     /// running.
     #[arg(long)]

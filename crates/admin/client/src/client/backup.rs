@@ -15,7 +15,7 @@ use tokio::time::timeout;
 
 use super::{Answer, Client, ClientError, collect, success};
 use flotilla_api::{
-    BackupContentsRequest, BackupPermission, BackupStateRequest, Done, LOG_INDEX_HEADER, VerifiedBackup,
+    BackupContentsRequest, BackupPermission, BackupStateRequest, DamagedBackup, Done, LOG_INDEX_HEADER, VerifiedBackup,
 };
 
 /// The timeout for a whole response. It is long because files may be large and the link slow.
@@ -53,6 +53,11 @@ impl Client {
     /// Records that a complete backup was verified.
     pub async fn record_backup(&self, backup: &VerifiedBackup) -> Result<Done, ClientError> {
         self.send(Method::POST, "cluster/backup/verified", backup, None).await
+    }
+
+    /// Ends the record of the last verified backup, unless the damaged archive is older.
+    pub async fn record_damaged_backup(&self, backup: &DamagedBackup) -> Result<Done, ClientError> {
+        self.send(Method::POST, "cluster/backup/damaged", backup, None).await
     }
 
     /// Returns the state and the log index at which it was captured.

@@ -3,8 +3,8 @@
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
 use flotilla_api::{
-    BackupContent, BackupContentsRequest, BackupPermission, BackupStateRequest, BackupStatus, Done, LOG_INDEX_HEADER,
-    VerifiedBackup, from_ms, to_ms,
+    BackupContent, BackupContentsRequest, BackupPermission, BackupStateRequest, BackupStatus, DamagedBackup, Done,
+    LOG_INDEX_HEADER, VerifiedBackup, from_ms, to_ms,
 };
 use flotilla_model::approvals::EffectKind;
 use flotilla_model::{ApprovalChange, Command, EncodedCommand, Feature, Sha256, State, backups};
@@ -47,6 +47,10 @@ pub(super) fn add(routes: &mut Routes) {
     routes
         .post("/cluster/backup/verified", record)
         .named("recordBackup", "Records that a complete backup was verified; needs no approval")
+        .refuses(&[Code::WrongState]);
+    routes
+        .post("/cluster/backup/damaged", record_damage)
+        .named("recordDamagedBackup", "Ends the record of the last verified backup; needs no approval")
         .refuses(&[Code::WrongState]);
 }
 
@@ -161,6 +165,17 @@ async fn record(
     let recorded = admin.change(&caller, command).await?;
     resume(&admin, &caller, to_ms(request.taken_at)).await?;
     Ok(super::done(&recorded))
+}
+
+async fn record_damage(
+    admin: web::Data<Admin>,
+    Administer(caller): Administer,
+    Body(request): Body<DamagedBackup>,
+) -> Result<web::Json<Done>, ApiError> {
+    let state = admin.fresh_view().await?.state;
+    let command = backups::record_damage(&state, request.cluster_id.as_deref(), to_ms(request.written_at));
+    let command = command.ok_or_else(|| ApiError::new(Code::WrongState, "this is not its last verified backup"))?;
+    Ok(super::done(&admin.change(&caller, command).await?))
 }
 
 /// `None` if no backup is expected.

@@ -46,7 +46,7 @@ pub(crate) fn attributed(
             if crate::backups::is_record(state, &operation) =>
         {
             state.advance_clock(now_ms);
-            crate::backups::note_verified(state, &by.0.who, after.as_deref());
+            crate::backups::note_verdict(state, &by.0.who, &operation, after.as_deref());
             write_record(state, by, AuditAction { operation, subject }, [None, after]);
             Ok(Outcome::Done)
         }
