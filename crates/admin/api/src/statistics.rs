@@ -40,6 +40,12 @@ pub struct TransferStatistics {
     /// The part of `processed` that a later transfer has added to.
     #[serde(default)]
     pub continued: u64,
+    /// The part of `processed` that has reached its `main` site, while another delivery is open.
+    #[serde(default)]
+    pub open_deliveries: u64,
+    /// The part of `open_deliveries` in which that delivery has failed.
+    #[serde(default)]
+    pub failed_deliveries: u64,
     /// The part of `failed` that a person has rejected.
     #[serde(default)]
     pub rejected: u64,
@@ -62,11 +68,11 @@ impl TransferStatistics {
 
     /// The files that lists show as *Processed*.
     pub fn done_files(&self) -> u64 {
-        self.processed.saturating_sub(self.awaiting_run + self.continued)
+        self.processed.saturating_sub(self.awaiting_run + self.continued + self.open_deliveries)
     }
 
     pub fn failed_files(&self) -> u64 {
-        self.failed.saturating_sub(self.failed_runs)
+        self.failed.saturating_sub(self.failed_runs) + self.failed_deliveries
     }
 
     /// The failed files that nobody has rejected.
@@ -78,7 +84,7 @@ impl TransferStatistics {
         self.held.saturating_sub(self.held_runs)
     }
 
-    /// The files that are in progress or await a run.
+    /// The files that are in progress, await a run, or have an open delivery.
     pub fn open_files(&self) -> u64 {
         self.files().saturating_sub(self.done_files() + self.failed_files() + self.held_files() + self.undelivered)
     }
@@ -95,6 +101,8 @@ impl std::ops::AddAssign for TransferStatistics {
         self.undelivered += other.undelivered;
         self.awaiting_run += other.awaiting_run;
         self.continued += other.continued;
+        self.open_deliveries += other.open_deliveries;
+        self.failed_deliveries += other.failed_deliveries;
         self.rejected += other.rejected;
         self.runs += other.runs;
         self.failed_runs += other.failed_runs;

@@ -46,6 +46,12 @@ pub struct TransferView {
     /// Set while the file waits for a schedule or a trigger file. The text says which.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub awaits_run: Option<String>,
+    /// A delivery beside that to the `main` site is running, waiting or has failed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_open_delivery: bool,
+    /// Such a delivery has failed, or has an unknown outcome.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_failed_delivery: bool,
     /// The transfer that has added to the file while it was waiting, and that shows what became of it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub continued_by: Option<u64>,
@@ -201,6 +207,8 @@ impl TransferView {
             Some(kind) => kind.title(),
             None if self.awaits_run.is_some() => "Awaits run",
             None if self.continued_by.is_some() => "Continued",
+            None if self.has_failed_delivery => "Processed, delivery failed",
+            None if self.has_open_delivery => "Processed, delivery open",
             None => &self.state,
         }
     }

@@ -86,7 +86,8 @@ impl Tone for ZoneView {
 impl Tone for TransferView {
     fn tone(&self) -> &'static str {
         match self.state.as_str() {
-            "Processed" if self.undelivered.is_some() => "warn",
+            "Processed" if self.has_failed_delivery => "bad",
+            "Processed" if self.undelivered.is_some() || self.has_open_delivery => "warn",
             "Processed" if self.awaits_run.is_some() => "busy",
             "Processed" if self.continued_by.is_some() => "",
             "Processed" => "ok",

@@ -3,6 +3,7 @@
 use anyhow::{Context, Result};
 use flotilla_local_cluster::wait_until;
 use flotilla_test_servers::habits::HeldPart;
+use flotilla_test_servers::smtp::SmtpServer;
 
 use crate::common::{DEADLINE, Scene};
 
@@ -61,5 +62,38 @@ async fn a_failed_destination_keeps_its_order_and_numbers_and_is_retried_alone()
     assert_eq!(scene.drained(0).await?.queue.dead, 0);
     assert_eq!(strict.ledger().renamed, [b"box/P1", b"box/P2", b"box/P3"]);
     assert_eq!((good.ledger().renamed.len(), scene.transfer(0, first).await?.state.as_str()), (3, "Processed"));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_file_is_not_done_while_a_destination_beside_the_main_one_lacks_it() -> Result<()> {
+    let (scene, smtp) = tokio::try_join!(Scene::with_files(0), SmtpServer::start())?;
+    let side = scene.sender("side", "", &[]).await?;
+    let _bank = scene.sender("bank", "", &[]).await?;
+    // The file would wait for these schedules.
+    for name in ["side", "bank"] {
+        scene.run(&format!("schedule remove alice {name}")).await?;
+    }
+    scene
+        .run(&format!("integration set mail relay --server {} from=ft@example.org without_tls", smtp.plain_url))
+        .await?;
+    let mail = "--step on-failure --step 'notify mail=relay to=ops@example.org'";
+    scene.run(&format!("route set alice --step 'send sites=bank,side main=bank' {mail}")).await?;
+    side.put("box/pay", "an earlier file");
+    let transfer = scene.upload(0, "alice", "pay", vec![1]).await?;
+    let mails = || smtp.mails().concat().replace("=\r\n", "").replace("=\n", "");
+    wait_until("the failure is mailed", DEADLINE, async || {
+        let is_open = scene.transfer(0, transfer).await?.shown_state() == "Processed, delivery failed";
+        Ok((is_open && !mails().is_empty() && scene.status_of(0).await?.queue.dead == 1).then_some(()))
+    })
+    .await?;
+
+    scene.run("queue discard --all --account alice --yes").await?;
+    wait_until("the end is mailed", DEADLINE, async || {
+        anyhow::ensure!(mails().contains("For the result at side"), "{}", mails());
+        Ok(Some(()))
+    })
+    .await?;
+    assert_eq!(scene.transfer(0, transfer).await?.shown_state(), "Processed");
     Ok(())
 }

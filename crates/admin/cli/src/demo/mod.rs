@@ -66,6 +66,8 @@ pub(crate) async fn run(arguments: &DemoArguments, format: Format) -> Result<()>
     let binary = std::env::current_exe().context("cannot find this program's executable")?;
     let known = if arguments.dir.exists() { Layout::load(&arguments.dir)? } else { None };
     let (nodes, base_port) = choose(arguments, known.as_ref())?;
+    let has_bank = !arguments.no_bank && !arguments.once;
+    let mailbox = if has_bank { bank::EarlyMailbox::open(&arguments.dir, base_port)? } else { None };
     let mut signals = Signals::new()?;
     let progress = Progress::with_lines();
     // The nodes run in their own process groups, which Ctrl-C does not reach, so a signal at this point must stop them explicitly.
@@ -77,7 +79,7 @@ pub(crate) async fn run(arguments: &DemoArguments, format: Format) -> Result<()>
     let result = if arguments.once {
         answer(format, &report, |report| report::text(report, false))
     } else {
-        keep_running(&mut cluster, report, arguments, &mut signals, format).await
+        keep_running(&mut cluster, report, mailbox, arguments, &mut signals, format).await
     };
     let progress = Progress::with_lines();
     progress.say("shutting down the nodes");
@@ -90,6 +92,7 @@ pub(crate) async fn run(arguments: &DemoArguments, format: Format) -> Result<()>
 async fn keep_running(
     cluster: &mut LocalCluster,
     mut report: Report,
+    mailbox: Option<bank::EarlyMailbox>,
     arguments: &DemoArguments,
     signals: &mut Signals,
     format: Format,
@@ -102,7 +105,7 @@ async fn keep_running(
     } else {
         let progress = Progress::with_lines();
         tokio::select! {
-            opened = Bank::open(cluster, nodes.clone(), sender, &progress) => opened?,
+            opened = Bank::open(cluster, nodes.clone(), sender, mailbox, &progress) => opened?,
             () = signals.any() => bail!("interrupted before the bank was ready; its nodes were stopped"),
         }
     };

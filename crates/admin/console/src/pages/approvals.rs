@@ -101,6 +101,7 @@ struct RequestPage {
     remarks: Vec<String>,
     is_own: bool,
     may_approve: bool,
+    may_pay_twice: bool,
     rehearsal: Option<flotilla_api::RehearsalReport>,
     /// The first files that the request decides about.
     files: Vec<u64>,
@@ -149,6 +150,7 @@ async fn show(visitor: Visitor, id: web::Path<u64>, list: ListRequest) -> Answer
             .filter(|id| *id != 0)
             .take(FILES_LINKED_MAX)
             .collect(),
+        may_pay_twice: request.title.ends_with(flotilla_model::approvals::MAY_REPEAT),
         case,
         folds_changes: has_title && is_decision && is_shown && !pager.is_needed(),
         pager,

@@ -55,6 +55,7 @@ pub(super) async fn read(visitor: &Visitor) -> Result<Vec<FirstStep>, ApiError> 
     let state: Arc<State> = visitor.admin.view().state;
     let lack = mail_lack(visitor, &state);
     let backup = cluster.backup;
+    let has_file = has_partner_file(&state);
     let reading = web::block(move || {
         let steps_in = |other: &State| {
             // A request may replace the settings that were tested.
@@ -69,7 +70,7 @@ pub(super) async fn read(visitor: &Visitor) -> Result<Vec<FirstStep>, ApiError> 
 
     let name = web::Path::from(visitor.caller.name.clone());
     let own = administrators::show(visitor.admin.clone(), visitor.anybody()?, name).await.ok();
-    steps.extend(later_steps(&cluster, own.is_none_or(|row| row.document.has_second_factor)));
+    steps.extend(later_steps(&cluster, has_file, own.is_none_or(|row| row.document.has_second_factor)));
     Ok(if steps.iter().all(|step| step.is_done) { Vec::new() } else { steps })
 }
 
@@ -92,11 +93,14 @@ fn main_steps(state: &State, mail_lack: Option<&str>, backup_status: Option<Back
     steps
 }
 
-fn later_steps(cluster: &ClusterStatus, has_second_factor: bool) -> [FirstStep; 3] {
-    let file = FirstStepState::of(
-        cluster.transfers > 0,
-        "Log in on the partner page, or use the addresses on the partner's sheet.",
-    );
+/// Staff and their links test no partner's login. A cluster with many files needs no test.
+fn has_partner_file(state: &State) -> bool {
+    const FILES_READ_MAX: usize = 100;
+    state.transfers.values().enumerate().any(|(index, row)| index >= FILES_READ_MAX || !row.protocol.is_of_visitor())
+}
+
+fn later_steps(cluster: &ClusterStatus, has_file: bool, has_second_factor: bool) -> [FirstStep; 3] {
+    let file = FirstStepState::of(has_file, "Log in on the partner page, or use the addresses on the partner's sheet.");
     let nodes = FirstStepState::of(
         cluster.main_site_nodes() >= 3,
         "With three or more nodes, the cluster survives the loss of one.",

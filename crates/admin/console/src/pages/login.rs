@@ -63,6 +63,7 @@ async fn show(admin: web::Data<Admin>, query: web::Query<LoginQuery>) -> HttpRes
         "session" => Some(
             "Your session has ended: it was idle for too long, reached its maximum length, or was ended. Log in to continue where you were.",
         ),
+        "password" => Some("Your password was changed. Log in with the new one."),
         "form" => Some("Your session had ended, so nothing was saved. Log in to return to the form."),
         _ => None,
     };

@@ -70,5 +70,5 @@ async fn change(Form { visitor, fields }: Form<NewPassword>) -> Answer {
         Body(change),
     )
     .await?;
-    Ok(see_other(super::super::LOGIN_PATH))
+    Ok(see_other(&format!("{}?ended=password", super::super::LOGIN_PATH)))
 }

@@ -190,7 +190,7 @@ pub(super) fn arrival_lines(found: &[(u64, TransferStatistics)]) -> Vec<Line> {
     vec![
         line("processed", TransferStatistics::done_files),
         line("failed", TransferStatistics::faulty_files),
-        line("held or not delivered", |one| one.held_files() + one.undelivered + one.rejected),
+        line("held, rejected or undelivered", |one| one.held_files() + one.undelivered + one.rejected),
         line("in progress", TransferStatistics::open_files),
     ]
 }

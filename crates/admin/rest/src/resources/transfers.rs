@@ -365,6 +365,8 @@ fn describe_row(row: &Transfer) -> TransferView {
         undelivered: None,
         undelivered_reason: None,
         awaits_run: None,
+        has_open_delivery: row.has_open_side_delivery(),
+        has_failed_delivery: row.has_failed_side_delivery(),
         continued_by: row.continued_by().map(|next| next.0),
         sent_as: (*row.sent_as() != row.path).then(|| row.sent_as().to_string()),
         appended_bytes: Some(row.brought_bytes()).filter(|bytes| *bytes < row.length),

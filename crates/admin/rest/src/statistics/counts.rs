@@ -15,12 +15,14 @@ pub(super) fn count_transfer(row: &Transfer, undelivered: Option<UndeliveredKind
         TransferState::Processed if undelivered.is_some() => one.undelivered = 1,
         TransferState::Processed if row.awaits_run() => one.awaiting_run = 1,
         TransferState::Processed if row.continued_by().is_some() => one.continued = 1,
+        TransferState::Processed if row.has_open_side_delivery() => one.open_deliveries = 1,
         TransferState::Processed => one.processed = 1,
         TransferState::Held => one.held = 1,
         TransferState::InProgress => one.open = 1,
         TransferState::Failed | TransferState::FailedSubtransmission | TransferState::Paused => one.failed = 1,
     }
-    one.processed += one.awaiting_run + one.continued;
+    one.processed += one.awaiting_run + one.continued + one.open_deliveries;
+    one.failed_deliveries = one.open_deliveries * u64::from(row.has_failed_side_delivery());
     if row.is_run() {
         one.runs = 1;
         one.failed_runs = one.failed;

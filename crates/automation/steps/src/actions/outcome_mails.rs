@@ -1,9 +1,11 @@
 //! The numbers and links in mails about files, and the mail that ends a notice of a hold or a failure.
 
+use std::collections::BTreeSet;
+
 use flotilla_config::parameters::Parameters;
 use flotilla_languages::Language;
 use flotilla_model::outcomes::{self, AnswerEnd, AnswerFacts, ClosingMail, FileOutcome, NotifiedPerson};
-use flotilla_model::{EventState, Feature, RunChange, TransferId, grants};
+use flotilla_model::{DeliveryStatus, EventState, Feature, RunChange, TransferId, deliveries_of, grants};
 
 use super::{Report, StepFailure, StepRun};
 
@@ -110,7 +112,7 @@ impl StepRun<'_> {
             None => return text,
         };
         let own_file =
-            files.first().filter(|file| state.transfer(**file).is_some_and(|row| row.event == Some(event.id)));
+            files.first().filter(|file| state.transfer(**file).is_some_and(|row| row.event == Some(event.run_id())));
         let link =
             own_file.map_or_else(|| self.link_to_run(), |file| self.console_link(&format!("/console/files/{file}")));
         if text.ends_with(&format!("Details: {link}\n")) {
@@ -128,13 +130,40 @@ impl StepRun<'_> {
         self.change(RunChange::NoteMail { about, person }).await
     }
 
+    /// A file counts as processed once its `main` site has it. `None` if all other destinations have it too.
+    fn words_on_other_destinations(&self, mail: &ClosingMail) -> Option<String> {
+        let state = self.state();
+        let mut lacking = BTreeSet::new();
+        for (file, _) in &mail.files {
+            let Some(row) = state.transfer(*file) else {
+                lacking.insert("each destination".to_owned());
+                continue;
+            };
+            let (delivered, others): (Vec<_>, Vec<_>) =
+                deliveries_of(&state, row).into_iter().partition(|one| one.status == DeliveryStatus::Delivered);
+            let others =
+                others.into_iter().filter(|one| delivered.iter().all(|other| other.destination != one.destination));
+            lacking.extend(others.map(|one| one.destination.to_string()));
+        }
+        let names = Vec::from_iter(lacking).join(", ");
+        (!names.is_empty())
+            .then(|| format!("The file has been processed. For the result at {names}, see its page: this mail confirms no delivery there."))
+    }
+
     pub(super) async fn send_closing_mail(&self, mail: &ClosingMail) -> Report {
         let account = &self.work.event.account;
         let parameters =
             Parameters(|name: &str| self.state().parameters.effective(name, None).map(|row| row.value.clone()));
         let of_partners = Language::find(&parameters.partner_language());
         let language = of_partners.filter(|_| mail.to.is_partner).unwrap_or_else(Language::english);
-        let [title, text] = closing_words(mail, language);
+        let [title, mut text] = closing_words(mail, language);
+        if mail.outcome == FileOutcome::Accepted
+            && mail.answer_end.is_none()
+            && !mail.are_stranded
+            && !mail.to.is_partner
+        {
+            text = self.words_on_other_destinations(mail).unwrap_or(text);
+        }
         let partner = self.state().partner_name(account.as_str());
         let subject = if mail.to.is_partner {
             language.text("closing-mail.subject").with("account", &partner).with("title", title).to_string()

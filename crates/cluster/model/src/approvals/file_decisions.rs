@@ -8,6 +8,9 @@ use crate::{
     State, Step, TransferId, gate, holds,
 };
 
+/// The end of the title of a release that needs a consent.
+pub const MAY_REPEAT: &str = ", although it may repeat or replace a delivery";
+
 /// The events and files that a request decides about.
 #[derive(Debug, Default)]
 pub struct RequestedWork {
@@ -115,7 +118,7 @@ fn title_of_action(state: &State, work: &RequestedWork, action: &EventAction) ->
                 title += &format!(" {relation} {}", twins.join(" and "));
             }
             if decision.copies > 0 {
-                title += ", although it may repeat or replace a delivery";
+                title += MAY_REPEAT;
             }
             Some(title)
         }

@@ -61,6 +61,7 @@ pub use doubts::{are_approvers_one_person, depends_on_replaced_passwords, doubts
 pub use drafts::{ApprovalDraft, draft_of_approval};
 pub(crate) use effects::shares_of;
 pub use effects::{EffectKind, StaffEffect, effects_of, shares_in_words};
+pub use file_decisions::MAY_REPEAT;
 pub use file_decisions::{RequestedWork, destinations_ahead, requested_work, requires_import_list};
 pub(crate) use gate::{complete_old_policy, expire_requests, gated, requested_ms_of};
 pub use held_change::remarks_on_request;

@@ -78,7 +78,9 @@ fn note_retry(state: &mut State, id: EventId, reason: &str) {
     let delivers = event.route.steps.get(event.next_step as usize).is_some_and(Step::passes_file_on);
     let is_known = state.runs.run_notes(id).is_some_and(|notes| notes.reason.as_deref() == Some(reason));
     if delivers && !is_known && matches!(event.state, EventState::Waiting { .. }) {
-        let text = format!("the delivery is not finished; an attempt has reported: {reason}");
+        let kind = event.route.steps[event.next_step as usize].kind();
+        let cause = reason.strip_prefix(kind).and_then(|rest| rest.strip_prefix(": ")).unwrap_or(reason);
+        let text = format!("the delivery is not finished: {cause}");
         let fact = FactKind::status(one_step(event, event.next_step), WorkPhase::Retrying, &text);
         let files = transfers::transfers_of_run(state, event);
         record(state, vec![(files, fact)]);

@@ -70,6 +70,19 @@ impl OtherRun {
 }
 
 impl Transfer {
+    /// The open deliveries beside that to the main destination. They do not show in the file's state.
+    fn side_deliveries(&self) -> impl Iterator<Item = &OtherRun> {
+        self.notes.runs.iter().filter(|run| !run.is_over && run.delivery().is_some_and(|notes| notes.is_superseded))
+    }
+
+    pub fn has_open_side_delivery(&self) -> bool {
+        self.side_deliveries().next().is_some()
+    }
+
+    pub fn has_failed_side_delivery(&self) -> bool {
+        self.side_deliveries().any(|run| run.state.is_failure())
+    }
+
     /// Stops counting the failures from before `left_ms`. The row `old` has had them too, and has since been processed.
     pub(crate) fn drop_settled_failures(&mut self, old: &Self, left_ms: u64) {
         let is_settled = |run: &OtherRun| {

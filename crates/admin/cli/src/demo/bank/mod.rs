@@ -86,12 +86,33 @@ pub(super) struct Bank {
     tour: Mutex<TourProgress>,
 }
 
+/// The mail server of a bank that has run before. The nodes check it as soon as they start.
+pub(super) struct EarlyMailbox(Arc<Mailbox>);
+
+impl EarlyMailbox {
+    pub(super) fn open(dir: &Path, base_port: u16) -> Result<Option<Self>> {
+        let folder = dir.join(FOLDER).join("mail");
+        let ports = Ports::of(base_port);
+        if !folder.exists() || ports.first_busy().is_some() {
+            return Ok(None);
+        }
+        serve_mailbox(folder, &ports).map(|mailbox| Some(Self(mailbox)))
+    }
+}
+
+fn serve_mailbox(folder: PathBuf, ports: &Ports) -> Result<Arc<Mailbox>> {
+    let mailbox = Arc::new(Mailbox::open(folder)?);
+    mailbox::serve(ports.mail, mailbox.clone())?;
+    Ok(mailbox)
+}
+
 impl Bank {
     /// Sets up or resumes the bank. Returns `None` if the cluster has to run without it.
     pub(super) async fn open(
         cluster: &LocalCluster,
         nodes: Arc<DemoNodes>,
         orders: mpsc::Sender<NodeOrder>,
+        early: Option<EarlyMailbox>,
         progress: &Progress,
     ) -> Result<Option<Arc<Self>>> {
         let folder = cluster.dir.join(FOLDER);
@@ -100,11 +121,12 @@ impl Bank {
             return Ok(None);
         }
         let ports = Ports::of(cluster.layout.base_port);
-        if let Some(address) = ports.first_busy() {
+        if let Some(address) = ports.first_busy().filter(|_| early.is_none()) {
             remark(&format!("the example bank is left out, because {address} is in use; free it, and start again"));
             return Ok(None);
         }
         progress.say("opening the example bank");
+        let mailbox = early.map_or_else(|| serve_mailbox(folder.join("mail"), &ports), |early| Ok(early.0))?;
         let bank = Arc::new(Self {
             identity: BankIdentity::load_or_create(&folder)?,
             ports,
@@ -113,13 +135,12 @@ impl Bank {
             administrator: cluster.layout.administrator.clone(),
             administrator_password: cluster.layout.administrator_password.clone(),
             journal: Mutex::new(PaymentJournal::open(&folder.join("journal.jsonl"))?),
-            mailbox: Arc::new(Mailbox::open(folder.join("mail"))?),
+            mailbox,
             traffic: BankTraffic::default(),
             duplicate: OnceLock::new(),
             tour: Mutex::default(),
             folder,
         });
-        mailbox::serve(bank.ports.mail, bank.mailbox.clone())?;
         receiver::serve(&bank, Receiver::Host)?;
         balancer::serve(&bank, cluster, bank.ports.console, |ports| ports.admin)?;
         balancer::serve(&bank, cluster, bank.ports.partners, |ports| ports.transfer)?;

@@ -4,7 +4,7 @@
 //! passwords nor press a button.
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use actix_web::http::StatusCode;
 use actix_web::middleware::DefaultHeaders;
@@ -31,6 +31,7 @@ const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; c
 #[derive(Clone, Default)]
 pub(super) struct TourProgress {
     pub(super) killed_primary: Option<u16>,
+    last_kill: Option<Instant>,
     pub(super) is_warehouse_up: bool,
     pub(super) balance: Option<DayBalance>,
 }
@@ -178,13 +179,25 @@ async fn order(bank: &Bank, action: fn(usize) -> ProcessAction, number: &str) ->
 }
 
 async fn kill_primary(bank: &Bank) -> Result<()> {
+    const DOUBLE_CLICK: Duration = Duration::from_secs(2);
+    let is_double_click = || bank.tour.lock().last_kill.is_some_and(|at| at.elapsed() < DOUBLE_CLICK);
+    if is_double_click() {
+        return Ok(());
+    }
+
     let status = bank.nodes.status().await?;
     let primary = status.nodes.iter().find(|node| Some(node.node) == status.primary);
     let primary = primary.and_then(|primary| bank.nodes.all.iter().find(|node| node.admin_url == primary.admin_url));
     let number = primary.context("the cluster has no primary; start the nodes that are down")?.number;
-    order(bank, ProcessAction::Kill, &number.to_string()).await?;
-    bank.tour.lock().killed_primary = Some(number);
-    Ok(())
+    if is_double_click() {
+        return Ok(());
+    }
+
+    // A second click cancels this request, so the progress is noted first.
+    let earlier = bank.tour.lock().killed_primary.replace(number);
+    bank.tour.lock().last_kill = Some(Instant::now());
+    let result = order(bank, ProcessAction::Kill, &number.to_string()).await;
+    result.inspect_err(|_| bank.tour.lock().killed_primary = earlier)
 }
 
 async fn start_warehouse(bank: &Arc<Bank>) -> Result<()> {
