@@ -65,7 +65,7 @@ async fn a_shared_schedule_runs_once_for_each_member_and_time_while_a_node_dies(
     }
     scene.run("account set alice --group banks").await?;
     // Each run leaves a copy that is named after its due time. A second run for that time would add a number to the name.
-    let steps = "--step 'select folder=in' --step 'copy folder=runs name={time:%s}'";
+    let steps = "--step 'select folder=in repeats' --step 'copy folder=runs name={time:%s}'";
     scene.run(&format!("schedule set --shared often --group banks --every 1s --missed all {steps}")).await?;
     let before = runs(&scene, "alice", 2).await?;
     scene.run("account set bob --group banks").await?;

@@ -53,6 +53,8 @@ async fn each_of_200_firings_delivers_once_while_nodes_die() -> Result<()> {
     add_sftp(&scene, &sshd, "").await?;
     scene.add_bucket(&moto).await?;
     scene.partner("bob", &[]).await?;
+    // A missing temporary file is uploaded again, without a question.
+    scene.run("param set Delivery.whenInDoubt deliver").await?;
     // A slow run must not be abandoned because it lost its workers.
     scene.run("param set EventQueue.poisonLimit 10").await?;
     scene.upload(0, "alice", "original", shell(&sshd.root, "seq 9000").await?).await?;

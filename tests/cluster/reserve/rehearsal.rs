@@ -100,6 +100,8 @@ async fn a_rehearsal_and_its_copy_contact_no_other_system() -> Result<()> {
     scene.cluster.start_node_with(copy, &telemetry)?;
     scene.cluster.wait_ready(copy).await?;
     assert_eq!(scene.get(copy, "alice", "before").await?.1.len(), 100_000);
+    // Existing clusters accept uploads in a copy.
+    run_on(&scene, copy, "param set Delivery.whenInDoubt deliver").await?;
     scene.upload(copy, "bob", "since", contents(100_000)).await?;
     run_on(&scene, copy, "schedule resume alice poll").await?;
     run_on(&scene, copy, "acme renew public").await?;
