@@ -55,6 +55,7 @@ def values_for(units, operation, target, serial):
         "time": datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:00Z"),
         # The log's clock lags behind this one, and a recent time would end the permission of an approved backup.
         "taken_at": "2020-01-01T00:00:00Z",
+        "written_at": "2019-01-01T00:00:00Z",
         "uploads/": units.upload_id(unit) if "/uploads" in operation.path else None,
         "sessions/": units.session_id(unit) if NEEDS_SESSION.search(operation.path) else 1,
         "routeVersions/": units.first_route_version(unit) if "routeVersions/" in operation.path else None,

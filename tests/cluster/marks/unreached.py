@@ -3,6 +3,7 @@
 UNREACHED = {
     "needs a form of the previous release": ["POST /console/accounts/{name}/access"],
     "serves only the local token, whose requests the walk does not approve": ["POST cluster/secret/rootKey"],
+    "needs a recorded backup that is no newer than the example": ["POST cluster/backup/damaged"],
     "takes a second for each caller": ["POST integrations/{name}/probe"],
     "needs an old site or a reserve": [
         "POST /console/links/{id}/renew",
