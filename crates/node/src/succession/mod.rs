@@ -8,8 +8,8 @@
 //! | `proofs` | what makes an inquiry, a notice and a receipt credible |
 //! | `old_site` | how a node learns that it was replaced, and stops |
 //! | `new_site` | sends the notices and records the receipts |
-//! | `announcement` | a restored node tells its original that it has taken over |
-//! | `continued` | how that original stops |
+//! | `announcement` | how a restored node announces itself to the old cluster |
+//! | `continued` | how the nodes of that cluster stop |
 //! | `rivals` | the nodes of a second cluster that keep running |
 
 mod announcement;
