@@ -12,6 +12,7 @@ use super::row_status::RefusalSearch;
 
 const CHECKSUM_OF_NOTHING: &str = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 const UNNAMED_GENERATION: &str = "the number of this generation is not on record, so the list may have it under another name: compare by id or checksum";
+const NOT_ON_RECORD: &str = "the records have a gap, so Flotilla may have delivered more than it can show";
 
 /// The output of `--json`.
 #[derive(Debug, Serialize)]
@@ -87,14 +88,26 @@ impl ListFindingKind {
     }
 }
 
+impl ListFinding<'_> {
+    fn is_surplus_of_receiver(&self) -> bool {
+        matches!(self.kind, ListFindingKind::OnlyAtReceiver | ListFindingKind::CountsDiffer)
+            && self.rows.len() > self.files.len()
+    }
+}
+
 impl<'a> ListComparison<'a> {
     pub(super) fn of(sent: &'a DeliveredFiles, list: &'a ReceiverList<'a>) -> Self {
         let mut findings = findings(&sent.files, list);
         proof::weigh(&mut findings, sent, list);
         findings.sort_by_key(|finding| finding.kind);
-        let verdict = match findings.first() {
+        let has_gap = !sent.gaps.is_empty();
+        let may_lie_in_gap = |finding: &ListFinding<'_>| has_gap && finding.is_surplus_of_receiver();
+        for finding in findings.iter_mut().filter(|finding| may_lie_in_gap(finding)) {
+            finding.reason.get_or_insert(NOT_ON_RECORD);
+        }
+        let verdict = match findings.iter().find(|finding| !may_lie_in_gap(finding)) {
             Some(gravest) if gravest.kind.is_difference() => ListVerdict::Different,
-            _ if !sent.gaps.is_empty() => ListVerdict::Incomplete,
+            _ if has_gap => ListVerdict::Incomplete,
             Some(_) => ListVerdict::Open,
             None => ListVerdict::Equal,
         };

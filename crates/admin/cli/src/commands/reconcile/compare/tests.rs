@@ -22,21 +22,25 @@ fn unknown(number: u64, name: &str, id: &str) -> DeliveredFile {
     file
 }
 
-fn compare_with(files: &[DeliveredFile], bytes: &[u8], arguments: &ComparisonArguments) -> Result<Value> {
-    let period = ReconciliationQuery::default().period("2027-01-04T12:00:00Z".parse()?)?;
-    let destination = "host".to_owned();
-    let side_files = vec![file(99, "pay.ok", "")];
-    let sent = DeliveredFiles {
-        destination,
-        period,
+fn delivered(files: &[DeliveredFile]) -> DeliveredFiles {
+    DeliveredFiles {
+        destination: "host".to_owned(),
+        period: ReconciliationQuery::default().period("2027-01-04T12:00:00Z".parse().unwrap()).unwrap(),
         files: files.to_vec(),
-        side_files,
+        side_files: vec![file(99, "pay.ok", "")],
         gaps: Vec::new(),
         examined_since: None,
-    };
+    }
+}
+
+fn compare_with(files: &[DeliveredFile], bytes: &[u8], arguments: &ComparisonArguments) -> Result<Value> {
+    compare_records(&delivered(files), bytes, arguments)
+}
+
+fn compare_records(sent: &DeliveredFiles, bytes: &[u8], arguments: &ComparisonArguments) -> Result<Value> {
     let rows = list::rows(bytes)?;
-    let list = ReceiverList::read(&rows, files, arguments)?.without_side_files(&sent);
-    let comparison = ListComparison::of(&sent, &list);
+    let list = ReceiverList::read(&rows, &sent.files, arguments)?.without_side_files(sent);
+    let comparison = ListComparison::of(sent, &list);
     let shown = text::of_comparison(&comparison);
     assert_eq!(shown.contains("queue resolve"), !comparison.proven_events.is_empty());
     assert!(!shown.contains("--do-it-again"));
@@ -199,6 +203,22 @@ fn only_equal_lists_end_with_0() {
     use ListVerdict::{Different, Equal, Incomplete, Open};
     let code = |verdict| judge(verdict).err().map_or(0, |error| crate::exit::code_of(&error));
     assert_eq!([Equal, Open, Different, Incomplete].map(code), [0, 5, 1, 1]);
+}
+
+#[test]
+fn a_gap_may_explain_what_only_the_receiver_has() {
+    let mut sent = delivered(&[file(1, "a.xml", "A1"), file(2, "b.xml", "B1")]);
+    let flotilla_api::ReportPeriod { since, until, .. } = sent.period;
+    sent.gaps.push(flotilla_api::ReconciliationGap { code: "truncated".to_owned(), since, until, text: String::new() });
+    for (list, verdict) in [
+        ("a.xml\nb.xml", "incomplete"),
+        ("a.xml\nb.xml\nc.xml", "incomplete"),
+        ("a.xml\nb.xml\nb.xml", "incomplete"),
+        ("a.xml\nc.xml", "different"),
+    ] {
+        let result = compare_records(&sent, list.as_bytes(), &ComparisonArguments::default()).unwrap();
+        assert_eq!(result["verdict"], verdict, "{list}");
+    }
 }
 
 #[test]
