@@ -90,7 +90,7 @@ impl FileStatus {
         let step = event.and_then(|event| event.route.steps.get(event.next_step as usize));
         if step.is_some_and(|step| step.kind() == "wait-for") {
             Self::AwaitsFile
-        } else if ["waiting for its deliveries", "waiting for the receipt"]
+        } else if ["waiting for its deliveries", flotilla_model::As2Next::WAITING]
             .iter()
             .any(|usual| reason.starts_with(usual))
         {

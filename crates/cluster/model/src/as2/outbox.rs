@@ -181,6 +181,9 @@ impl As2Dispatch {
 }
 
 impl As2Next {
+    /// The first words of a run's reason while it waits. Stored facts are recognised by them.
+    pub const WAITING: &str = "waiting for the receipt";
+
     /// `message` is the file's open message. `is_current` tells whether the present settings would seal it in the same way.
     pub fn decide(
         state: DeliveryState,

@@ -22,7 +22,8 @@ use crate::transfers::{self, MarkChange, Transfer, TransferState, Undelivered};
 use crate::{holds, routes};
 
 pub(super) const DELETED: &str = "the file was moved, deleted or overwritten before a route took it";
-/// Stored facts are recognised by the next two texts.
+/// Stored facts are recognised by the next three texts.
+pub(super) const UNFINISHED: &str = "the delivery is not finished: ";
 pub(super) const AWAITS_CLEAN_UP: &str = "only a schedule for old files is going to take the file";
 pub(super) const CLEARED: &str = "a schedule for old files has taken the file before this delivery";
 
@@ -80,7 +81,7 @@ fn note_retry(state: &mut State, id: EventId, reason: &str) {
     if delivers && !is_known && matches!(event.state, EventState::Waiting { .. }) {
         let kind = event.route.steps[event.next_step as usize].kind();
         let cause = reason.strip_prefix(kind).and_then(|rest| rest.strip_prefix(": ")).unwrap_or(reason);
-        let text = format!("the delivery is not finished: {cause}");
+        let text = format!("{UNFINISHED}{cause}");
         let fact = FactKind::status(one_step(event, event.next_step), WorkPhase::Retrying, &text);
         let files = transfers::transfers_of_run(state, event);
         record(state, vec![(files, fact)]);

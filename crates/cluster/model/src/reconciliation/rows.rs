@@ -3,10 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::addressee::Addressee;
-use super::fact::{Fact, FactKind};
+use super::endings::UNFINISHED;
+use super::fact::{Affected, Fact, FactKind, Handover, WorkPhase, WorkStatus};
 use super::ledger::{FileLedger, ReceiverCopy};
 use super::old_rows::facts_of;
 use super::recording::PARTS_MAX;
+use crate::As2Next;
 use crate::ids::{EventId, Sha256};
 use crate::names::{AccountName, FilePath};
 use crate::transfers::{DeliveryId, Transfer};
@@ -29,21 +31,39 @@ pub struct RecordedDelivery {
     pub has_unrecorded_parts: bool,
 }
 
-/// A receipt may confirm an attempt days later. The doubt about that attempt is closer to the arrival.
+fn awaits_receipt(status: &WorkStatus, own: &Handover) -> bool {
+    matches!(status.affected, Affected::Steps { run, .. } if run == own.run)
+        && status
+            .reason
+            .strip_prefix(UNFINISHED)
+            .and_then(|cause| cause.strip_prefix(As2Next::WAITING))
+            .is_some_and(|rest| own.destination.name().is_some_and(|site| rest.starts_with(&format!(" of {site} "))))
+}
+
+/// A receipt may confirm an attempt days later. The wait for it, or the doubt about that attempt, is closer to the arrival.
 fn arrival_ms(facts: &[Fact], copy: &ReceiverCopy<'_>) -> u64 {
     let own = copy.handover;
+    let mut waiting_ms = None;
     let mut doubted_ms = None;
     for fact in facts {
         match &fact.kind {
-            FactKind::Arrived(one) if std::ptr::eq(&**one, own) => return doubted_ms.unwrap_or(copy.at_ms),
+            FactKind::Arrived(one) if std::ptr::eq(&**one, own) => break,
+            FactKind::Status(status) if awaits_receipt(status, own) => waiting_ms = waiting_ms.or(Some(fact.at_ms)),
+            // A refused message is sent again by a retry.
+            FactKind::Status(status) if status.phase == WorkPhase::Failed && status.affected.run() == Some(own.run) => {
+                waiting_ms = None;
+            }
             FactKind::Doubted(one) if one.id == own.id => doubted_ms = Some(fact.at_ms),
-            FactKind::Arrived(one) if one.id == own.id => doubted_ms = None,
-            FactKind::Denied(id) if **id == own.id => doubted_ms = None,
-            FactKind::Owed(plan) if plan.run == own.run => doubted_ms = None,
+            FactKind::Arrived(one) if one.id == own.id => (waiting_ms, doubted_ms) = (None, None),
+            FactKind::Denied(id) if **id == own.id => (waiting_ms, doubted_ms) = (None, None),
+            FactKind::Owed(plan) if plan.run == own.run => (waiting_ms, doubted_ms) = (None, None),
             _ => {}
         }
+        if matches!(&fact.kind, FactKind::Doubted(one) if std::ptr::eq(&**one, own)) {
+            break;
+        }
     }
-    copy.at_ms
+    waiting_ms.or(doubted_ms).unwrap_or(copy.at_ms)
 }
 
 /// Oldest first.

@@ -208,8 +208,7 @@ impl As2Sending<'_> {
         }
         if let Some(until_ms) = awaited.iter().map(|(until_ms, _)| *until_ms).min() {
             let names = listed(awaited.iter().map(|(_, name)| name));
-            // The partner's page recognises the first words, and then reports no delay.
-            let message = format!("waiting for the receipt of {} for {names}", self.site);
+            let message = format!("{} of {} for {names}", As2Next::WAITING, self.site);
             return Err(StepFailure::Waiting { message, delay_ms: until_ms.saturating_sub(now_ms()).max(WAIT_MS_MIN) });
         }
         match failure {

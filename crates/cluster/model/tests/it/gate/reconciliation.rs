@@ -150,6 +150,22 @@ fn a_confirmed_arrival_keeps_the_time_of_its_attempt() {
 }
 
 #[test]
+fn a_message_is_dated_by_the_wait_for_its_receipt() {
+    for (cause, is_sent_before) in [("waiting for the receipt of site for pay", true), ("site is busy", false)] {
+        let mut state = cluster(vec![send()]);
+        let id = arrives(&mut state, "pay", 1);
+        ended(&mut state, id, WorkEnd::Waiting { reason: format!("send: {cause}"), delay_ms: 500 });
+        let waiting_ms = state.clock_ms();
+
+        passes(&mut state, 1000);
+        claimed(&mut state, 1, 1);
+        assert!(deliver(&mut state, id));
+        let deliveries = recorded_deliveries(state.transfer(TransferId(1)).unwrap());
+        assert_eq!(deliveries[0].at_ms <= waiting_ms, is_sent_before, "{cause}");
+    }
+}
+
+#[test]
 fn a_success_without_its_delivery_does_not_balance() {
     let mut state = cluster(vec![send()]);
     let id = arrives(&mut state, "pay", 1);
