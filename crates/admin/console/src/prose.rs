@@ -89,6 +89,14 @@ fn split_at_setting(remedy: &str) -> Option<(&str, AdvicePart)> {
     })
 }
 
+/// Replaces each `(PARAMETER)` with the label of its setting.
+pub(super) fn with_setting_labels(text: &str) -> String {
+    let settings = GROUPS.iter().flat_map(|group| group.settings());
+    settings.fold(text.to_owned(), |text, (name, label)| {
+        text.replace(&format!("({name})"), &format!("(see the setting “{label}”)"))
+    })
+}
+
 pub(super) fn with_links(remedy: &str) -> askama::Result<String> {
     let (beginning, setting) = split_at_setting(remedy).unzip();
     advice_parts(beginning.unwrap_or(remedy)).iter().chain(&setting).map(html_of).collect()
@@ -130,6 +138,12 @@ mod tests {
             assert_eq!(with_links(text).unwrap(), text);
             assert_eq!(original(text).unwrap(), "");
         }
+    }
+
+    #[test]
+    fn a_limit_is_named_by_the_label_of_its_setting() {
+        let text = with_setting_labels("within 30 days (Links.maxLifetime)");
+        assert_eq!(text, "within 30 days (see the setting “Longest lifetime of a link”)");
     }
 
     #[test]

@@ -166,7 +166,11 @@ pub(super) fn in_words(error: &ApiError) -> ApiError {
             let detail = "This page is from an earlier session, so nothing was saved";
             ApiError::new(error.code, detail).remedy("send the form again, and reload the page if that fails too")
         }
-        _ => error.clone(),
+        _ => {
+            let mut plain = error.clone();
+            plain.detail = super::prose::with_setting_labels(&error.detail);
+            plain
+        }
     }
 }
 

@@ -97,8 +97,7 @@ impl Visitor {
             return 0;
         }
         let state = self.admin.view().state;
-        state.approvals.requests().values().filter(|row| approvals::awaits(&state, row, &self.caller.name)).count()
-            as u64
+        approvals::count_awaiting(&state, &self.caller.name)
     }
 
     /// Differs from that of a former administrator with the same name.

@@ -159,7 +159,7 @@ pub enum ReadError {
 /// A lost or damaged copy could not be repaired.
 #[derive(Debug, thiserror::Error)]
 pub enum RepairError {
-    #[error("none of the holders could serve the blob; the last error came from node {node}: {source}")]
+    #[error("no node with a copy could send it; the last one tried was node {node}: {source}")]
     NoHolder { node: NodeId, source: StreamError },
     #[error("there is no holder to fetch the blob from")]
     NoCandidate,

@@ -210,6 +210,16 @@ pub(crate) fn approvable_count(state: &State) -> u64 {
     approvals::approvable_count(state, |id| check_requester(state, id).is_ok())
 }
 
+/// The number of requests that this administrator can approve. Every page asks, so only the newest are checked for being stale.
+pub fn count_awaiting(state: &State, name: &str) -> u64 {
+    const CHECKED_MAX: usize = 20;
+    let awaited = state.approvals.requests().iter().rev().filter(|(_, row)| awaits(state, row, name));
+    let awaited: Vec<u64> = awaited.map(|(id, _)| *id).collect();
+    let (checked, older) = awaited.split_at(awaited.len().min(CHECKED_MAX));
+    let is_permitted = |id| checked.contains(&id) && check_requester(state, id).is_ok();
+    approvals::approvable_count(state, is_permitted) + older.len() as u64
+}
+
 /// A request as its approver reads it. Blocks, because it applies the change to a copy of the state.
 pub fn detail(state: &State, id: u64, row: &ApprovalRequest) -> ApprovalDetail {
     let differences = if row.status.is_open() { approvals::difference_of(state, id) } else { Ok(Vec::new()) };
