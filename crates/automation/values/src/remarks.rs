@@ -18,6 +18,8 @@ pub(crate) enum RowRemark {
     PossibleOtherDelimiter,
     PossibleTitle,
     OtherCurrency,
+    OtherType,
+    UnclearType,
 }
 
 /// The first and the last row of each remark.
@@ -72,6 +74,10 @@ impl RowRemarks {
                 RowRemark::PossibleOtherDelimiter => "may be an entry with another delimiter, which would be missing",
                 RowRemark::PossibleTitle => "counted from here, with any titles",
                 RowRemark::OtherCurrency => "mentions another currency, and the sum converts no amounts",
+                RowRemark::OtherType => "has an amount, but no value of the step chooses it",
+                RowRemark::UnclearType => {
+                    "has an amount that no sum includes, and its tested field is empty or only resembles a chosen text"
+                }
             };
             let rows = if first == last { first.to_string() } else { format!("some rows from {first} to {last}") };
             parts.push(format!("{rows}: {decision}"));

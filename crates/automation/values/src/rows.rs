@@ -12,7 +12,7 @@ use crate::error::Mistake;
 use crate::line_layout::{LineCheck, characters_in, possible_lengths};
 use crate::remarks::{RowRemark, RowRemarks};
 use crate::wanted::{Function, Tally, TextTest, Wanted};
-use crate::{COLUMNS_MAX, FileFormat, ROW_BYTES_MAX, ReadError, ReadPosition, ReadProblem};
+use crate::{COLUMNS_MAX, Decimal, FileFormat, ROW_BYTES_MAX, ReadError, ReadPosition, ReadProblem};
 
 #[derive(Clone, Debug)]
 pub(crate) enum RowField {
@@ -173,6 +173,31 @@ impl RowSource {
         cell.is_some_and(|cell| cell.is_complete && wanted.number(cell.text.trim()).is_ok())
     }
 
+    /// Whether a test with `!=` keeps the row out.
+    fn excludes_on_purpose(&self, rows: &dyn Rows, row: &Row) -> bool {
+        self.conditions.iter().any(|condition| match condition {
+            RowCondition::Field(field, test) => {
+                test.is_negated && field.cell(rows, row).is_ok_and(|cell| test.is_equal(&cell.text))
+            }
+            RowCondition::First | RowCondition::Last | RowCondition::Body => false,
+        })
+    }
+
+    /// The remark on a row with an amount that only tests with `=` keep out of this sum.
+    fn omission(&self, rows: &dyn Rows, row: &Row, wanted: &Wanted) -> Option<RowRemark> {
+        let amount = self.field.as_ref()?.cell(rows, row).ok()?;
+        let is_zero = wanted.number(amount.text.trim()).ok()? == Decimal::default();
+        let mut remark = None;
+        for condition in &self.conditions {
+            let RowCondition::Field(field, test) = condition else { return None };
+            let text = field.cell(rows, row).ok()?.text;
+            if !test.is_negated && !test.is_equal(&text) && remark != Some(RowRemark::OtherType) {
+                remark = Some(if test.resembles(&text) { RowRemark::UnclearType } else { RowRemark::OtherType });
+            }
+        }
+        remark.filter(|_| !is_zero)
+    }
+
     /// Whether the conditions choose this row of totals on purpose: by its place or by its label.
     fn asks_for_total(&self, rows: &dyn Rows, row: &Row) -> bool {
         self.conditions.iter().any(|condition| match condition {
@@ -254,6 +279,16 @@ fn refuse_outliers(wanted: &[Wanted], searches: &[OutlierSearch], remarks: &mut 
     Ok(())
 }
 
+/// Names a row of CSV whose amount no value has chosen.
+fn note_omission(rows: &dyn Rows, row: &Row, wanted: &[Wanted], sources: &[RowSource], remarks: &mut RowRemarks) {
+    let sums = wanted.iter().zip(sources).filter(|(wanted, _)| wanted.function == Function::Sum);
+    let found = sums.clone().filter_map(|(wanted, source)| source.omission(rows, row, wanted)).max();
+    if let Some(remark) = found.filter(|_| !sums.clone().any(|(_, source)| source.excludes_on_purpose(rows, row))) {
+        remarks.doubts_total |= remark == RowRemark::UnclearType;
+        remarks.add(remark, row.position);
+    }
+}
+
 pub(crate) fn read(
     rows: &mut dyn Rows,
     wanted: &[Wanted],
@@ -291,10 +326,12 @@ pub(crate) fn read(
             }
         }
         let mut is_settled = true;
+        let mut is_chosen = false;
         let values = wanted.iter().zip(sources).zip(&mut tallies).zip(&mut searches);
         for (index, (((wanted, source), tally), search)) in values.enumerate() {
             let failed = |problem| ReadError::Value { name: wanted.name.clone(), position: row.position, problem };
             let is_taken = source.takes(rows, &row, is_first, !has_row, wanted).map_err(failed)?;
+            is_chosen |= is_taken && !source.conditions.is_empty();
             let is_checked = wanted.is_total() && !wanted.takes_all_rows;
             let check = LineCheck { rows: &*rows, row: &row, wanted, source, has_usual_length };
             if let Some(lengths) = record_lengths.as_deref().filter(|_| is_checked) {
@@ -336,6 +373,9 @@ pub(crate) fn read(
                 }
             }
             is_settled &= source.wants_only_first() || wanted.is_settled(tally);
+        }
+        if is_csv && !is_chosen && role == RowRole::Entry {
+            note_omission(&*rows, &row, wanted, sources, remarks);
         }
         if is_settled {
             break;

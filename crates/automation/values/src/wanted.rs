@@ -99,6 +99,18 @@ impl TextTest {
         self.texts.iter().any(|text| text == found.trim())
     }
 
+    /// Whether the text is missing, or may be a variant of a chosen one, as `D1` is of `D`.
+    pub(crate) fn resembles(&self, found: &str) -> bool {
+        let found = found.trim();
+        let extends = |text: &String| {
+            found.strip_prefix(text.as_str()).is_some_and(|rest| {
+                let is_word_end = text.ends_with(char::is_alphabetic) && !rest.starts_with(char::is_alphabetic);
+                is_word_end || rest.starts_with(|next: char| !next.is_alphanumeric())
+            })
+        };
+        found.is_empty() || self.texts.iter().any(extends)
+    }
+
     /// Whether only case, or quotes behind a space, keep the text from being chosen.
     pub(crate) fn is_near_miss(&self, found: &str) -> bool {
         let plain = unquoted(found.trim());

@@ -267,6 +267,29 @@ fn a_row_that_may_be_read_in_two_ways_needs_a_decision() {
 }
 
 #[test]
+fn an_amount_that_no_value_chooses_is_named_or_needs_a_decision() {
+    for (values, last, is_named, is_doubted) in [
+        ("a=sum(c[a=D])", "D1;Cem;5000", true, true),
+        ("a=sum(c[a=D])", ";Cem;5000", true, true),
+        ("a=sum(c[a=D])", "C;Cem;5000", true, false),
+        ("a=sum(c[a=D])", "DE;Cem;5000", true, false),
+        ("a=sum(c[a=D])", "D1;Cem;0", false, false),
+        ("a=sum(c[a=D][a!=D1])", "D1;Cem;5000", false, false),
+        ("a=sum(c[a=D]),b=sum(c[a=D1])", "D1;Cem;5000", false, false),
+        ("a=sum(c[a=D]),b=count()", "D1;Cem;5000", true, true),
+        ("a=sum(c[a=D]),b=sum(b[a=C])|or:0", "D1;;5000", true, true),
+    ] {
+        let mut remarks = RowRemarks::default();
+        let file = format!("a;b;c\nD;Ann;10\n{last}\nD;Bob;25\n");
+        let found = reading(CSV, "", values).read_with_remarks(&mut file.as_bytes(), &mut remarks).unwrap();
+        let words = remarks.in_words().unwrap_or_default();
+        assert_eq!(found["a"], "35");
+        assert_eq!(words.contains("line 3: has an amount"), is_named, "{values}, {last}: {words}");
+        assert_eq!(remarks.needs_decision(), is_doubted, "{values}, {last}");
+    }
+}
+
+#[test]
 fn an_indented_record_of_a_fixed_length_fails_the_sum() {
     let fixed = FileFormat::Records { length_bytes: Some(8) };
     fails(fixed, "a=sum(2-5[1=6])", "60010abc 60500ab", "the value a");
