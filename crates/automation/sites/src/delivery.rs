@@ -62,6 +62,7 @@ impl Session {
             Box::pin(check_encoding(delivery, source)).await?;
         }
         Box::pin(self.check_links(&delivery.path)).await?;
+        Box::pin(self.check_partner_writes(&delivery.path)).await?;
         let mut staged = Staged {
             delivery: delivery.clone(),
             parts: StagedParts::Nothing,

@@ -30,6 +30,8 @@ pub struct OldUser {
     pub home: String,
     /// `Access.trustOldServers`: an entry is left out only if it cannot be the partner's.
     pub trusts_server: bool,
+    /// The session passes on the partner's own uploads, which need the partner's right to write.
+    pub is_sender: bool,
 }
 
 /// The owner, group and Unix mode of a file or a folder.
@@ -91,6 +93,11 @@ impl OldUser {
             groups: or_account(groups),
             ..Self::default()
         }
+    }
+
+    /// Whether the partner's rights are judged strictly, by names that the administrator has given.
+    pub(crate) fn is_known(&self) -> bool {
+        !self.is_assumed && !self.trusts_server && !self.names.is_empty()
     }
 
     /// Adds the owner of the partner's top folder to assumed names, unless that is root, as in a chroot, or the partner may be
@@ -221,6 +228,28 @@ impl FileOwnership {
         })
     }
 
+    /// The reason to take nothing from this folder, if the partner is known and may be unable to enter it.
+    pub fn entry_problem(&self, user: &OldUser) -> Option<String> {
+        let entered = Self { is_only_entered: true, ..self.clone() };
+        let problem = entered.privacy_problem(user, None).filter(|_| user.is_known());
+        problem.map(|problem| format!("its folder is closed: {problem}"))
+    }
+
+    pub(crate) fn is_owned_by(&self, login: &str) -> bool {
+        self.owner == login && !is_root(login)
+    }
+
+    /// Whether the modes prove that the partner can add files to this folder.
+    pub(crate) fn lets_write(&self, user: &OldUser) -> bool {
+        const WRITE_AND_ENTER: u32 = 0o3;
+        let allows = |shift: u32| (self.mode >> shift) & WRITE_AND_ENTER == WRITE_AND_ENTER;
+        if user.names.contains(&self.owner) {
+            return allows(6);
+        }
+        let group_writes = allows(UserClass::Group as u32);
+        !self.has_acl && group_writes && (user.groups.contains(&self.group) || allows(UserClass::Others as u32))
+    }
+
     /// Whether the users of the folder can read this file themselves, so that a link to it gains them nothing.
     pub fn is_readable_in(&self, folder: Option<&Self>) -> bool {
         let is_shared = |folder: &Self| {
@@ -249,6 +278,26 @@ mod tests {
             assert_eq!(of(file, "a").unwrap().is_readable_in(of(folder, ".").as_deref()), is_readable, "{file}");
         }
         assert_eq!(of("-rw-r--r-- 1 bob bob", "a"), None);
+    }
+
+    #[test]
+    fn a_known_partner_needs_the_rights_to_enter_and_to_write() {
+        let known = OldUser::new("a", vec!["ann".to_owned()], vec!["sftp".to_owned()]);
+        for (folder, can_enter, can_write) in [
+            ("drwx------ 2 ann ann", true, true),
+            ("dr-x------ 2 ann ann", true, false),
+            ("drwxrwx--- 2 root sftp", true, true),
+            ("drwxrwx---+ 2 root sftp", false, false),
+            ("drwxrwxrwt 2 root root", true, true),
+            ("drwxr-xr-x 2 root root", true, false),
+            ("drwx--x--x 2 root root", true, false),
+            ("drwx------ 2 root root", false, false),
+        ] {
+            let found = listed(folder, ".").unwrap();
+            assert_eq!(found.entry_problem(&known).is_none(), can_enter, "{folder}");
+            assert_eq!(found.lets_write(&known), can_write, "{folder}");
+            assert_eq!(found.entry_problem(&ann(false)), None, "{folder}");
+        }
     }
 
     fn ann(trusts_server: bool) -> OldUser {

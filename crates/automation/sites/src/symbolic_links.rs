@@ -23,6 +23,12 @@ impl FolderEntries {
 
         let Some(user) = user else { return };
         let folder = self.ownerships.get(".");
+        if let Some(problem) = folder.and_then(|folder| folder.entry_problem(user)) {
+            let files = self.files.drain(..).map(|file| (file.path, false));
+            let all = files.chain(self.folders.drain(..).map(|name| (name, true)));
+            return self.unusable.extend(all.map(|(name, is_folder)| (name, is_folder, problem.clone())));
+        }
+
         let entries = self.ownerships.iter().filter(|(name, _)| !matches!(name.as_str(), "." | ".."));
         let problems: BTreeMap<_, _> =
             entries.filter_map(|(name, one)| Some((name, one.privacy_problem(user, folder)?))).collect();
@@ -117,6 +123,37 @@ impl Session {
             let entries = self.permitted(parent, entries);
             if let Some((.., problem)) = entries.unusable.iter().find(|(other, ..)| other == name) {
                 return Err(SiteError::Refused(format!("{part:?}: {problem}")));
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails if the path lies in the home of a known partner who could not have uploaded it there.
+    pub(crate) async fn check_partner_writes(&self, path: &str) -> Result<()> {
+        let is_checked = self.old_user.is_sender && self.old_user.is_known() && !self.is_own_login();
+        let Some(home) = self.partner_home.as_deref().filter(|home| is_checked && *home != "/") else { return Ok(()) };
+        let folders = path.rmatch_indices('/').map(|(end, _)| &path[..=end]);
+        for folder in folders.take_while(|folder| folder.starts_with(home)).map(|folder| folder.trim_end_matches('/')) {
+            let connection = self.link().await?;
+            let (listed, name) = match connection.protocol().links_and_folders(folder).await {
+                // The site's user may be allowed only to add files.
+                Err(SiteError::Refused(_)) => {
+                    let (parent, name) = folder.rsplit_once('/').unwrap_or(("", folder));
+                    (connection.protocol().links_and_folders(parent).await, name)
+                }
+                listed => (listed, "."),
+            };
+            let Some(entries) = found(listed)? else { continue };
+            let Some(ownership) = entries.ownerships.get(name) else { return Ok(()) };
+            if ownership.lets_write(&self.old_user) {
+                return Ok(());
+            }
+            // An earlier upload may have made the folder.
+            if !self.settings().user.as_deref().is_some_and(|login| ownership.is_owned_by(login)) {
+                return Err(SiteError::Refused(format!(
+                    "the partner may not be allowed to write into {folder:?}; change its owner or mode, or name the \
+                     partner's user or group in the variable old_user or old_groups"
+                )));
             }
         }
         Ok(())

@@ -225,7 +225,9 @@ impl Layout {
             partner.block("the user's top folder is the whole disk: set the variable old_home and the rights yourself");
         } else {
             partner.set_old_home(&self.old_home);
-            partner.add_variable(OLD_USER, &as_words(std::slice::from_ref(&user.name), &[user.id]));
+            let mut names = vec![user.name.clone(), user.listed_name.clone()];
+            names.dedup();
+            partner.add_variable(OLD_USER, &as_words(&names, &[user.id]));
             partner.add_variable(OLD_GROUPS, &as_words(&user.groups, &user.group_ids));
             modes::add_rights(partner, files, mounts, user, &self.old_home, &self.rights);
         }

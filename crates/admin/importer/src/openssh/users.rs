@@ -20,6 +20,8 @@ pub(super) struct Shadow {
 pub(super) struct User {
     pub(super) name: String,
     pub(super) id: u32,
+    /// The first name with this id, which listings show as the owner of the user's files.
+    pub(super) listed_name: String,
     pub(super) home: String,
     pub(super) shell: String,
     /// The first name of each group, which is the one that sshd compares.
@@ -109,13 +111,16 @@ pub(super) fn read(files: &dyn HostFiles) -> Result<Vec<User>, HostError> {
     })?;
     let mut users = Vec::new();
     let mut seen = BTreeSet::new();
+    let mut listed_names = BTreeMap::<u32, String>::new();
     for_each_line(files, "/etc/passwd", |fields| {
         let [name, hash, id, group_id, _, home, shell] = *fields else { return None };
         let mut group_ids: Vec<u32> = vec![group_id.parse().ok()?];
         group_ids.extend(by_member.remove(name).unwrap_or_default());
+        let id = id.parse().ok()?;
         let user = User {
             name: Some(name).filter(|name| !name.is_empty())?.to_owned(),
-            id: id.parse().ok()?,
+            id,
+            listed_name: listed_names.entry(id).or_insert_with(|| name.to_owned()).clone(),
             home: home.to_owned(),
             shell: shell.to_owned(),
             groups: group_ids.iter().filter_map(|id| by_id.get(id)?.first().cloned()).collect(),

@@ -144,6 +144,19 @@ async fn the_proxy_is_used_and_an_unresponsive_address_is_skipped() -> Result<()
     Ok(())
 }
 
+/// The modes admit the site's user, but prove nothing for a partner who may be in the folder's group.
+async fn check_rights_of_known_partner(home: &std::path::Path, session: &flotilla_sites::Session) -> Result<()> {
+    let known = flotilla_sites::OldUser::new("ann", vec!["4711".to_owned()], Vec::new());
+    let session = session.clone().on_behalf_of(flotilla_sites::OldUser { is_sender: true, ..known });
+    for name in ["first", "second"] {
+        TestFile::new(&format!("loop/home/made/{name}"), 5).send(&session).await?;
+    }
+    std::fs::set_permissions(home, std::fs::Permissions::from_mode(0o707))?;
+    fails(TestFile::new("loop/home/new", 5).send(&session).await, "may not be allowed to write");
+    assert!(session.list("loop/home", true).await?.is_empty());
+    Ok(std::fs::set_permissions(home, std::fs::Permissions::from_mode(0o777))?)
+}
+
 /// `loop` is a link above the partner's home, so it is followed.
 async fn check_links_are_refused(server: &Sshd, session: flotilla_sites::Session) -> Result<()> {
     let home = server.root.join("home");
@@ -161,6 +174,7 @@ async fn check_links_are_refused(server: &Sshd, session: flotilla_sites::Session
     fails(TestFile::new("loop/home/out/new", 5).send(&session).await, "is a link");
     fails(session.move_file("loop/home/own", "loop/home/out/new").await, "is a link");
     fails(session.remove("loop/home/out/home/own").await, "is a link");
+    check_rights_of_known_partner(&home, &session).await?;
     let late = TestFile::new("loop/home/late", 5);
     let staged = session.stage(&late.delivery, &late).await?;
     std::os::unix::fs::symlink("none", home.join("late"))?;

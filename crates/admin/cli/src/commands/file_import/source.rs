@@ -215,6 +215,7 @@ pub(super) fn of_folder(root: &Path, selection: Selection) -> Result<SourceTree>
             let facts = entry.metadata();
             let owned = facts.as_ref().ok().map(|facts| ownership(facts).with_acl_of(&entry.path()));
             let privacy_problem = owned.and_then(|owned| owned.privacy_problem(&user, of_folder.as_ref()));
+            let privacy_problem = privacy_problem.or_else(|| of_folder.as_ref()?.entry_problem(&user));
             match facts {
                 _ if name.to_str().is_none() => {
                     tree.leave_out(&origin, "the name is not UTF-8; convert it, for example with convmv")

@@ -112,7 +112,8 @@ impl StepRun<'_> {
         let names = old_names_of(&state, &event.account, OLD_USER);
         let groups = old_names_of(&state, &event.account, OLD_GROUPS);
         let user = flotilla_sites::OldUser::new(event.account.as_str(), names, groups);
-        let user = flotilla_sites::OldUser { home: home.to_owned(), trusts_server: is_trusted, ..user };
+        let is_sender = event.route.passes_on() && event.file().is_some();
+        let user = flotilla_sites::OldUser { home: home.to_owned(), trusts_server: is_trusted, is_sender, ..user };
         Ok(session.refusing_links(home).on_behalf_of(user))
     }
 
