@@ -26,6 +26,7 @@ pub enum Hazard {
     UndeclaredCleanUp,
     LastingTrigger,
     OverwritingPartners,
+    OverwritingOldServer,
     ReadableReport,
     RivalFetch,
     SecondFetch,
@@ -48,6 +49,7 @@ pub fn route_hazards(state: &State, steps: &[Step], users: RouteUsers<'_>) -> Ve
         (Hazard::UndeclaredCleanUp, undeclared_clean_up(steps)),
         (Hazard::LastingTrigger, crate::setting_warnings::lasting_trigger(steps).filter(|_| delivers(steps))),
         (Hazard::OverwritingPartners, overwriting_partners(state, steps, users)),
+        (Hazard::OverwritingOldServer, overwriting_old_server(steps)),
         (Hazard::ReadableReport, of_kind("reconcile", crate::exposure::readable_report(state, steps, &partners))),
         (Hazard::UnlimitedReceivers, crate::receivers::unlimited_receivers(steps).next()),
     ];
@@ -164,6 +166,14 @@ fn undeclared_clean_up(steps: &[Step]) -> Option<OrderError> {
     (is_clean_up && delivers(&steps[position..])).then(|| OrderError::at(position, message))
 }
 
+/// The partner sees its upload leave, so it cannot know that the old server has yet to take it.
+fn overwriting_old_server(steps: &[Step]) -> Option<OrderError> {
+    let passes_on = matches!(steps.first(), Some(Step::When { selector, .. }) if selector.passes_on);
+    let replaces = |step: &Step| matches!(StepChange::of(step), Some(StepChange::Send(send)) if send.replaces);
+    let message = "an upload would overwrite the partner's earlier one, which the old server may not have processed: remove replaces";
+    steps.iter().position(replaces).filter(|_| passes_on).map(|position| OrderError::at(position, message))
+}
+
 /// Finds a step of a shared route with which one partner can replace the files of another.
 pub fn overwriting_partners(state: &State, steps: &[Step], users: RouteUsers<'_>) -> Option<OrderError> {
     if !users.is_shared {
@@ -242,6 +252,8 @@ mod tests {
             ("publish account={part:2} group=customers", None),
             ("send site=a replaces", Some("another's")),
             ("send site=a folder={account} replaces", None),
+            ("when passes_on; send site=a folder={account} replaces", Some("earlier one")),
+            ("when passes_on; send site=a folder={account}", None),
         ] {
             let found = route_hazards(&state, &steps(lines), users);
             assert_eq!(found.len(), usize::from(expected.is_some()), "{lines}: {found:?}");

@@ -124,6 +124,7 @@ pub(super) fn store_fetched(
         return Ok(());
     }
     let earlier = state.runs.fetched.get(&key);
+    let earlier_blob = earlier.map(|row| row.blob);
     let may_repeat = earlier.is_some_and(|row| crate::gate::may_repeat_old_fetch(state, row, *sha256));
     let is_held_repetition =
         earlier.is_some_and(|row| row.is_repeated_by(*sha256, *length)) && state.holds_repeated_fetches(event);
@@ -138,7 +139,15 @@ pub(super) fn store_fetched(
     let way = if event.route.passes_on() { WayIn::PassOn } else { WayIn::Fetch };
     // The old server may write the same name every day. A file that the partner has not collected must not be lost by that.
     let is_collected = || state.file(&account, &wanted).is_some_and(|file| super::is_collected(state, &account, file));
-    *path = if way == WayIn::PassOn && is_collected() {
+    // An equal one takes the place of its last version, so that the partner does not get it twice.
+    let equal = || {
+        let numbered = earlier_blob.and_then(|blob| state.transfers.upload_of(blob)).map(|row| &row.path);
+        let is_equal = |name: &&_| state.file(&account, name).is_some_and(|file| file.sha256 == *sha256);
+        numbered.into_iter().chain([&wanted]).find(is_equal).cloned()
+    };
+    *path = if let Some(equal) = (way == WayIn::PassOn && has_long_memory).then(equal).flatten() {
+        equal
+    } else if way == WayIn::PassOn && is_collected() {
         wanted.clone()
     } else if legacy::has_arrivals(state) {
         files::free_name(state, &account, &wanted)?

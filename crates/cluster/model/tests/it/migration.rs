@@ -316,6 +316,17 @@ fn only_a_schedule_that_passes_files_on_runs_before_the_move() {
     change(&mut state, event, again(3));
     let found = [blob_of(&state, "out/statement"), blob_of(&state, "out/statement (2)")];
     assert_eq!(found, [Some(3), Some(2)], "only a collected file is replaced");
+
+    // The old server touches files that the partner has yet to collect.
+    for (blob, contents, place) in [(4, 3, "statement"), (5, 5, "statement (3)"), (6, 5, "statement (3)")] {
+        let mut touched = stored("a", "out/statement", blob.into(), 1);
+        let Command::Files(StoreFile(StoreFile { file, .. })) = &mut touched else { panic!("{touched:?}") };
+        file.sha256 = Sha256([contents; 32]);
+        let file = EncodedCommand::new(&touched);
+        let version = Sha256([blob; 32]);
+        change(&mut state, event, RunChange::Fetched { source, name: source, version, modified_ms: None, file });
+        assert_eq!(blob_of(&state, &format!("out/{place}")), Some(blob.into()));
+    }
 }
 
 #[test]
