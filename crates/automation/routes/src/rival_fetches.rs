@@ -1,16 +1,21 @@
 //! Finds `fetch` steps that get in each other's way at a site, because one removes files or a marker that the other needs, or both
 //! bring the same file into one account.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use flotilla_model::{AccountName, ActionKind, State, Step, routes};
+use flotilla_model::{AccountName, ActionKind, Integration, State, Step, gate, routes};
 
 use crate::hazards::is_paused;
+use crate::partner::PARTNER;
 use crate::sharing::includes;
 use crate::{FetchStep, Hazard, Marker, RouteUsers, StepChange};
 
 /// The routes of a site that are compared. An `apply` repeats the search for each schedule.
 const COMPARED_MAX: usize = 1000;
+/// The places of a shared route's partners that are compared with other routes. All are compared with each other.
+const PLACES_MAX: usize = 20;
+/// The search for other names of a site reads all sites.
+const ALIASED_SITES_MAX: usize = 200;
 
 /// The `fetch` steps whose stored settings contain one of these texts. The others are not parsed.
 fn fetches(steps: &[Step], texts: &[&str]) -> Vec<FetchStep> {
@@ -30,7 +35,7 @@ fn folder_of(step: &FetchStep) -> &str {
 }
 
 fn differs_by_account(text: &str) -> bool {
-    text.contains("{account") || text.contains("{partner.")
+    text.contains("{account") || text.contains(PARTNER)
 }
 
 /// Whether `wide` takes the files of one of the patterns of `narrow`.
@@ -183,20 +188,81 @@ fn hints(own: &FetchStep) -> [&str; 2] {
     [folder_of(own), r#""recursive":true"#]
 }
 
+fn has_partners_place(step: &FetchStep) -> bool {
+    step.site.contains(PARTNER) || folder_of(step).contains(PARTNER)
+}
+
+fn has_fixed_place(step: &FetchStep) -> bool {
+    !differs_by_account(&step.site) && !differs_by_account(folder_of(step))
+}
+
+/// The step with the values of each account, or only the step itself if its place needs none.
+fn forms_of<'a>(
+    state: &'a State,
+    step: &'a FetchStep,
+    accounts: impl Iterator<Item = &'a AccountName> + 'a,
+) -> impl Iterator<Item = FetchStep> + 'a {
+    let varies = has_partners_place(step);
+    let change = StepChange::Fetch(step.clone());
+    accounts.take(if varies { usize::MAX } else { 1 }).map(move |account| {
+        match varies.then(|| crate::for_partner(state, account, &change)) {
+            Some(Ok(StepChange::Fetch(own))) => own,
+            _ => step.clone(),
+        }
+    })
+}
+
 fn has_rival(state: &State, own: &FetchStep, users: RouteUsers<'_>) -> bool {
-    let accounts = users.accounts;
-    if accounts.is_empty() || differs_by_account(&own.site) || differs_by_account(folder_of(own)) {
-        return false;
-    }
-    if users.is_shared && compete(own, own) {
+    if users.is_shared && !users.accounts.is_empty() && has_fixed_place(own) && compete(own, own) {
         return true;
     }
-    state.routes.with_integration(&own.site).take(COMPARED_MAX).any(|(owner, kind, route)| {
+    let mut by_place = BTreeMap::new();
+    for form in forms_of(state, own, users.accounts.iter()).filter(has_fixed_place) {
+        let place = (form.site.clone(), folder_of(&form).to_owned());
+        if by_place.insert(place, form.clone()).is_some_and(|earlier| compete(&earlier, &form)) {
+            return true;
+        }
+    }
+    let has_rival_above = |form: &FetchStep| {
+        let folder = folder_of(form);
+        let mut above =
+            folder.match_indices('/').map(|(end, _)| &folder[..end]).chain((!folder.is_empty()).then_some(""));
+        above.any(|top| by_place.get(&(form.site.clone(), top.to_owned())).is_some_and(|outer| compete(outer, form)))
+    };
+    if own.recursive && by_place.values().any(has_rival_above) {
+        return true;
+    }
+    let accounts = users.accounts.iter().collect();
+    by_place.values().take(PLACES_MAX).any(|form| has_rival_route(state, form, &accounts))
+}
+
+/// Whether a stored route competes with `own` for an account other than these.
+fn has_rival_route(state: &State, own: &FetchStep, accounts: &BTreeSet<&AccountName>) -> bool {
+    let has_few_sites = state.integrations.of_kind(Integration::SITE).nth(ALIASED_SITES_MAX).is_none();
+    let mut sites = if has_few_sites { gate::aliases_of(state, &own.site) } else { Vec::new() };
+    sites.push(&own.site);
+    // These may reach the site through a value of the partner.
+    let shared = state.routes.shared_routes().iter().map(|(kind, row)| (None, Some(kind), &row.route));
+    let stored = shared.chain(sites.iter().flat_map(|site| state.routes.with_integration(site)));
+    let [folder, recursive] = hints(own);
+    stored.take(COMPARED_MAX).any(|(owner, kind, route)| {
         let shared = kind.filter(|_| owner.is_none()).and_then(|kind| state.routes.shared_routes().get(kind));
-        let mut others = shared.into_iter().flat_map(|row| routes::accounts_of_route(state, row)).chain(owner);
-        fetches(&route.steps, &hints(own)).iter().any(|other| compete(own, other))
-            && !is_paused(&route.steps)
-            && others.any(|user| !accounts.contains(user))
+        let is_rival = |other: FetchStep| {
+            sites.contains(&other.site.as_str()) && compete(own, &FetchStep { site: own.site.clone(), ..other })
+        };
+        let has_rival_form = |step: &FetchStep| {
+            let users = shared.into_iter().flat_map(|row| routes::accounts_of_route(state, row)).chain(owner);
+            let others = users.filter(|user| !accounts.contains(user)).take(COMPARED_MAX);
+            let may_be_at_site = step.site.contains(PARTNER) || sites.contains(&step.site.as_str());
+            let may_compete = if has_partners_place(step) { may_be_at_site } else { is_rival(step.clone()) };
+            let is_at_site = |user: &&AccountName| {
+                step.site != "{partner.site}"
+                    || state.settings_of(user).site().is_some_and(|site| sites.contains(&site.as_str()))
+            };
+            may_compete && forms_of(state, step, others.filter(is_at_site)).any(is_rival)
+        };
+        let steps = fetches(&route.steps, &[folder, recursive, PARTNER]);
+        !steps.is_empty() && !is_paused(&route.steps) && steps.iter().any(has_rival_form)
     })
 }
 
@@ -259,11 +325,11 @@ pub(crate) fn rivalries(state: &State, steps: &[Step], users: RouteUsers<'_>) ->
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{Command, KindPattern, PutKindRoute};
+    use flotilla_model::{Command, KindPattern, PutAccount, PutKindRoute, StoredSetting};
 
     use super::*;
     use crate::afterwards::tests::steps;
-    use crate::test_states::{account, apply, with_accounts};
+    use crate::test_states::{START_MS, account, apply, with_accounts};
 
     fn scheduled(settings: &str) -> Vec<Step> {
         steps(&format!("schedule every=1h; fetch site=bank {settings}"))
@@ -272,13 +338,15 @@ mod tests {
     /// Three accounts, of which the first has a schedule for each of these settings of `fetch`.
     fn fetching(schedules: &[&str]) -> State {
         let mut state = with_accounts(3);
-        let site = flotilla_model::PutIntegration {
-            name: flotilla_model::IntegrationName::parse("bank").unwrap(),
-            integration: flotilla_model::Integration { kind: "site".to_owned(), ..Default::default() },
-            expected_version: None,
-            now_ms: state.clock_ms(),
-        };
-        apply(&mut state, [Command::from(site)]);
+        for (name, url) in [("bank", "sftp://bank"), ("same", "sftp://bank:22"), ("other", "sftp://other")] {
+            let site = flotilla_model::PutIntegration {
+                name: flotilla_model::IntegrationName::parse(name).unwrap(),
+                integration: Integration { kind: "site".to_owned(), urls: vec![url.to_owned()], ..Default::default() },
+                expected_version: None,
+                now_ms: state.clock_ms(),
+            };
+            apply(&mut state, [Command::from(site)]);
+        }
         for (number, settings) in schedules.iter().enumerate() {
             let schedule = Command::Routes(PutKindRoute {
                 account: account(0),
@@ -318,6 +386,30 @@ mod tests {
             let accounts: Vec<_> = owners.map(account).collect();
             let own = steps(&format!("fetch site=bank {settings}"));
             assert_eq!(rival_fetch_warning(&state, &own, &accounts).is_some(), warns, "{settings}");
+        }
+    }
+
+    #[test]
+    fn neither_a_variable_nor_a_second_name_of_the_site_hides_a_rival() {
+        for (first, second, owners, warns) in [
+            ("folder=out deletes", "site=same folder=out", 1..2, true),
+            ("folder=out deletes", "site=other folder=out", 1..2, false),
+            ("folder=out deletes", "site=bank folder={partner.dir}", 1..2, true),
+            ("folder={partner.dir} deletes", "site=bank folder=out", 1..2, true),
+            ("folder={partner.dir} deletes", "site=bank folder={partner.dir}", 2..3, false),
+            ("folder=x", "site=other folder={partner.dir} deletes", 0..2, true),
+            ("folder=x", "site=other folder={partner.dir} deletes", 1..3, false),
+            ("folder=x", "site=other folder={partner.dir} recursive deletes", 1..3, false),
+        ] {
+            let mut state = fetching(&[first]);
+            for (number, folder) in ["out", "out", "own"].into_iter().enumerate() {
+                let settings = vec![StoredSetting::Variables(vec![format!("dir={folder}")])];
+                let put = PutAccount { settings, ..PutAccount::new(account(number), START_MS) };
+                apply(&mut state, [Command::Partners(PutAccount(put))]);
+            }
+            let accounts: Vec<_> = owners.map(account).collect();
+            let warning = rival_fetch_warning(&state, &steps(&format!("fetch {second}")), &accounts);
+            assert_eq!(warning.is_some(), warns, "{first}, {second}");
         }
     }
 

@@ -136,6 +136,13 @@ fn check_routes(state: &State, findings: &mut Findings) {
         .filter(|(_, row)| row.route.steps.iter().any(flotilla_routes::may_use_partner))
     {
         let accounts: Vec<_> = routes::accounts_of_route(state, row).cloned().collect();
+        if let Some(problem) = flotilla_routes::rival_fetch_warning(state, &row.route.steps, &accounts) {
+            findings.add(
+                "settings",
+                format!("the {}: {problem}", kind.shared_in_words()),
+                "change a value or the step",
+            );
+        }
         if let Some((position, [one, other])) = colliding_partners(state, &row.route.steps, &accounts) {
             let detail = format!(
                 "the {}, step {}: files of {one} and {other} replace each other",

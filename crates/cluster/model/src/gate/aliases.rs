@@ -86,7 +86,7 @@ pub(super) fn are_aliases(state: &State, one: &Recipient, other: &Recipient) -> 
 }
 
 /// The names of the other sites that lead to the folder of this one.
-pub(super) fn aliases_of<'a>(state: &'a State, name: &str) -> Vec<&'a str> {
+pub fn aliases_of<'a>(state: &'a State, name: &str) -> Vec<&'a str> {
     let site = site_of(state, &Recipient::Site(name.to_owned()));
     let Some(site) = site.filter(|_| state.formats().has(Feature::BalancedDays)) else { return Vec::new() };
     let others = state.integrations.of_kind(Integration::SITE).filter(|(other, _)| other.as_str() != name);

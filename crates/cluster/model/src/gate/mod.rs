@@ -88,7 +88,7 @@ pub(crate) use admission::{
 };
 pub use admission::{has_cut_off, is_closed, must_record_call};
 pub(crate) use adoption::{adopt_transfer, begin_adoption, continue_adoption, note_unseen_run};
-pub use aliases::SiteLocation;
+pub use aliases::{SiteLocation, aliases_of};
 pub(crate) use archives::note_repeated_parts;
 pub(crate) use certainty::{has_payable_twin, may_have_arrived};
 pub use consent::{
