@@ -70,6 +70,9 @@ async fn a_deactivation_ends_sessions_keys_and_tokens_on_another_node() -> Resul
     let ann = send(&scene, Method::POST, "Users", json!({"userName": "ann"})).await?;
     send(&scene, Method::POST, "Groups", json!({"displayName": "Staff", "members": [{"value": ann["id"]}]})).await?;
     scene.shows("account show ann", "banks").await?;
+    for removal in ["account remove ann", "admin remove ann"] {
+        assert!(scene.refusal(removal).await?.contains("corp still admits ann"));
+    }
     shell(folder.path(), "ssh-keygen -q -t ed25519 -N '' -f key").await?;
     scene.run(&format!("account key add ann {path}/key.pub")).await?;
     let token = scene.run("api-token add robot --role operator --owner ann").await?;

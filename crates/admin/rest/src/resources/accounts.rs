@@ -287,6 +287,9 @@ pub async fn remove(
 ) -> Result<web::Json<Done>, ApiError> {
     let name = name_in_path(&name)?;
     let row = VersionedRow::Account(name.clone());
+    if let Some(account) = admin.view().state.partners.accounts().get(&name).filter(|account| account.enabled) {
+        super::providers::check_lasting_removal(&admin, &name, &account.password)?;
+    }
     let warning = flotilla_model::grants::recreated_by_source(&admin.view().state, &LoginName::Partner(name.clone()));
     let command = Command::Partners(RemoveAccount { name });
     settings_check::check_removal(&admin, &command).await?;

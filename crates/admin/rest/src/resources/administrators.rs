@@ -316,6 +316,9 @@ pub async fn remove(
 ) -> Result<web::Json<Done>, ApiError> {
     let name = name_in_path(&name)?;
     let row = VersionedRow::Administrator(name.clone());
+    if let Some(person) = admin.view().state.administrators.get(&name).filter(|person| person.enabled) {
+        super::providers::check_lasting_removal(&admin, &name, &person.password)?;
+    }
     let command =
         if_version(row, expected_version, Command::Administrators(RemoveAdministrator { name: name.clone() }));
     let warning =

@@ -4,7 +4,7 @@ use flotilla_api::SecretPart;
 use flotilla_config::SignOnSettings;
 use flotilla_integrations::NewSecrets;
 use flotilla_model::approvals::ScimHolders;
-use flotilla_model::{Feature, Integration, IntegrationName, State};
+use flotilla_model::{AccountName, Feature, Integration, IntegrationName, Password, State};
 use flotilla_oidc::{IdentityProvider, name_id_warning, settings_of};
 
 use super::mappings;
@@ -98,4 +98,18 @@ pub(super) fn scim_holders(
     let stored = state.integrations.get(name).and_then(|row| admin.parts().secrets.current().parts_of(name, row));
     let is_same = stored.is_some_and(|parts| parts.has_value(SecretPart::ScimToken, token));
     ScimHolders::of_new_token(state).filter(|_| !is_same)
+}
+
+/// Refuses the removal of a person whom SCIM would bring back within minutes.
+pub(super) fn check_lasting_removal(admin: &Admin, name: &AccountName, password: &Password) -> Result<(), ApiError> {
+    let state = admin.view().state;
+    let person = password.directory_person().filter(|person| !person.is_gone && state.parameters.asks_when_in_doubt());
+    let Some(source) = person.map(|person| &person.directory) else { return Ok(()) };
+    let parts = state.integrations.get(source).and_then(|row| admin.parts().secrets.current().parts_of(source, row));
+    if !parts.is_some_and(|parts| parts.names().contains(&SecretPart::ScimToken)) {
+        return Ok(());
+    }
+    let detail = format!("{source} still admits {name}, and would create the login again, enabled");
+    let remedy = format!("deactivate or delete the user at {source} first; to lock the person out now, disable {name}");
+    Err(ApiError::new(crate::problems::Code::WrongState, detail).remedy(remedy))
 }
