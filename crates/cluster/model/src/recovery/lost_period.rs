@@ -18,7 +18,7 @@ use crate::state::State;
 use crate::{ParameterChange, ParameterChanges, SetParameters};
 
 /// The period of a guard without `within`.
-const USUAL_MEMORY_MS: u64 = 30 * 86_400_000;
+pub(super) const USUAL_MEMORY_MS: u64 = 30 * 86_400_000;
 /// A doubt about more senders applies to all, so that its note stays short.
 const DOUBTED_SENDERS_MAX: usize = 20;
 /// A clock that is set forward this soon after a recovery may already have been behind at the recovery.

@@ -91,6 +91,17 @@ impl Sites<'_> {
         standing.map(|one| effect_of(&LateFacts::Standing(one))).transpose()
     }
 
+    /// The doubt about an outlived file that is left to a schedule. A suspension would not stop `schedule run`, or outlast `resume`.
+    pub(super) fn forgotten_twin(&self, file: TransferId) -> Result<Option<LateEffect>, Omission> {
+        let old = &self.old.state;
+        let mut runs = self.old.runs.get(file).iter().filter_map(|event| old.queue.events().get(event));
+        let is_in_doubt = self.outlived.contains(&file)
+            && self.accepts_all_changes()
+            && runs.all(|run| passing_steps(&run.route.steps).next().is_none());
+        let row = old.transfer(file).filter(|_| is_in_doubt);
+        row.map(|row| effect_of(&LateFacts::Standing(Box::new(LateStanding::in_doubt(file, row.blob))))).transpose()
+    }
+
     /// Holds a payment that its sender has handed in at the old site, and has since deleted here.
     pub(super) fn withdrawal(
         &self,

@@ -15,6 +15,7 @@
 //! | `transfers`, `log_rows`, `scanning` | the change for each transfer, its row in the log, and its scanner's verdict |
 //! | `names`, `runs`, `ends` | its parts: files and folders, open events, and ended ones |
 //! | `memory`, `holders`, `unscanned` | its further parts: guards and the gate, the archive and links, missed scans |
+//! | `outlived` | files whose twins the new site may have forgotten |
 //! | `metadata` | downloads, times and properties of the files that both sites have |
 //! | `outcomes` | answers and closing mails that are still owed |
 //! | `marks` | whether a merged row marks its file as undelivered |
@@ -41,6 +42,7 @@ mod new_site;
 mod old_site;
 mod omission;
 mod outcomes;
+mod outlived;
 mod parting;
 mod plan;
 mod progress;

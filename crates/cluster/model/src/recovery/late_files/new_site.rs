@@ -29,6 +29,8 @@ pub(super) struct Sites<'a> {
     pub(super) repetitions: BTreeMap<TransferId, TransferId>,
     /// The late transfers that resemble one which a guard of the new site has judged, or may have forgotten.
     pub(super) judged_twice: BTreeSet<TransferId>,
+    /// Those of them whose twins it may have forgotten.
+    pub(super) outlived: BTreeSet<TransferId>,
     /// The files that the old site's guards have judged late.
     pub(super) judged: BTreeMap<TransferId, crate::guards::JudgedFile>,
     /// The accounts and checksums of the new site's other uploads, except empty ones.
@@ -53,11 +55,8 @@ impl<'a> Sites<'a> {
         let unmatched = BTreeSet::new();
         let mut judged_twice =
             old.state.guards.also_judged_by(&new.guards, old.promotion.left_ms, first_own_transfer(old));
-        if new.header.last_transfer >= first_own_transfer(old).0 {
-            let outlived = old.state.guards.outlived_by(old.promotion.left_ms, new.clock_ms());
-            let is_open = |file: &TransferId| old.state.is_owed(*file) || !old.runs.get(*file).is_empty();
-            judged_twice.extend(outlived.filter(is_open));
-        }
+        let outlived = super::outlived::outlived_files(old, new);
+        judged_twice.extend(&outlived);
         let judged = old.state.guards.judged_since(old.promotion.left_ms);
         let mut sites = Self {
             old,
@@ -65,6 +64,7 @@ impl<'a> Sites<'a> {
             former,
             judged,
             judged_twice,
+            outlived,
             new_runs,
             named_at_new,
             former_receivers: Vec::new(),

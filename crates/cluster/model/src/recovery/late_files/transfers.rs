@@ -158,6 +158,7 @@ impl Planner<'_> {
         remarks.extend((has_news && sites.has_refused_delivered_file(id)).then_some(LateRemark::RefusedAtNewSite));
         if !effects.is_empty() {
             effects.extend(sites.standing_effect(id, &merges)?);
+            effects.extend(sites.forgotten_twin(id)?);
             for merge in &merges {
                 effects.extend(sites.selection_doubt(merge)?);
                 effects.extend(sites.withdrawal(merge, &effects)?);

@@ -52,6 +52,23 @@ fn guarded_payment(state: &mut State, blob: u128) -> EventId {
 }
 
 #[test]
+fn a_late_file_waits_if_its_guard_may_have_forgotten_a_twin() {
+    let guard = Step::Action { kind: ActionKind::Guard, settings: r#"{"id":"{name}","within":"1d"}"#.to_owned() };
+    let send = Step::Action { kind: ActionKind::Send, settings: r#"{"type":"send","site":"bank"}"#.to_owned() };
+    for (hours, is_held) in [(23, false), (25, true)] {
+        let mut sites = Sites::parting_at(cluster(vec![guard.clone(), send.clone()]), &[]);
+        upload(&mut sites.old, "a", "unjudged", 1, 1);
+        let late = sites.old.queue.events().values().next().unwrap().id;
+        upload(&mut sites.new, "a", "twin", 2, 2);
+        (0..hours).for_each(|_| passes(&mut sites.new, 3_600_000));
+
+        let remarks = sites.restore().remarks;
+        assert_eq!(remarks.contains(&("unjudged".to_owned(), LateRemark::JudgedAtBothSites)), is_held);
+        assert_eq!(sites.run(late).2 == [1], is_held, "after {hours} hours");
+    }
+}
+
+#[test]
 fn a_late_delivery_counts_against_earlier_and_later_twins() {
     for is_finished in [true, false] {
         let send = Step::Action { kind: ActionKind::Send, settings: r#"{"type":"send","site":"bank"}"#.to_owned() };
