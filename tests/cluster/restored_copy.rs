@@ -279,6 +279,14 @@ async fn an_original_that_returns_after_a_restore_stops_for_good() -> Result<()>
     let (mut restored, _) = backup.restore_folder(&[], &[]).await?;
     restored.cluster.start_node(0)?;
     restored.cluster.wait_ready(0).await?;
+    restored.shows("reserve old-site", "announced_at").await?;
+
+    // The second restore knows the original only from the state of the first.
+    let second = Backup::of(&restored).await?;
+    restored.cluster.nodes[0].kill()?;
+    let (mut restored, _) = second.restore_folder(&[], &[]).await?;
+    restored.cluster.start_node(0)?;
+    restored.cluster.wait_ready(0).await?;
 
     let config = original.cluster.nodes[0].config_file().display().to_string();
     let check_refusal = || {
@@ -288,6 +296,7 @@ async fn an_original_that_returns_after_a_restore_stops_for_good() -> Result<()>
         Ok(())
     };
     check_refusal()?;
+    assert!(restored.run("reserve old-site --end-notices").await?["announced_at"].is_null());
     restored.cluster.nodes[0].kill()?;
     check_refusal()?;
 

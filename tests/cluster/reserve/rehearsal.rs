@@ -62,7 +62,8 @@ async fn a_rehearsal_reports_the_losses_and_leaves_production_alone() -> Result<
     std::fs::remove_file(scene.cluster.nodes[copy].dir.join("original.json"))?;
     run_on(&scene, copy, "tm start --all").await?;
     loops_have_looked(&scene, copy).await?;
-    assert!(run_on(&scene, copy, "reserve old-site").await?["promoted_at"].is_null());
+    let old_site = run_on(&scene, copy, "reserve old-site").await?;
+    assert!(old_site["promoted_at"].is_null() && old_site["announced_at"].is_null(), "{old_site}");
     assert_eq!(receiver.requests(), Vec::<String>::new());
 
     assert!(scene.get(0, "alice", "safe").await? == (StatusCode::OK, contents(3_000_000)));

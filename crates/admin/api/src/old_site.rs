@@ -14,6 +14,9 @@ pub struct OldSite {
     pub is_forced: bool,
     /// The old nodes that have not confirmed that they have stopped, and still receive notices.
     pub unconfirmed: Vec<OldNodeView>,
+    /// The cluster ports at which this cluster announces that a restore or a recovery has made it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub announced_at: Vec<String>,
 }
 
 /// A node of a cluster that was replaced by its reserve.

@@ -66,6 +66,8 @@ pub const COPIED_DISKS: &str = "Cluster.copiedDisks";
 pub const PROMOTIONS: &str = "Cluster.promotions";
 /// See [`crate::OldNode`]. Not in the catalogue.
 pub const OLD_NODES: &str = "Cluster.oldNodes";
+/// See [`crate::recovery::Announcement`]. Not in the catalogue.
+pub const ANNOUNCEMENTS: &str = "Cluster.announcements";
 /// For each promotion that lacked contents, their number. Not in the catalogue.
 pub const LOST_CONTENTS: &str = "Cluster.lostContents";
 /// The log's time before it was last corrected. Not in the catalogue.

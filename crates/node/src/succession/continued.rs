@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::announcement::ANNOUNCE_EVERY;
-use super::{Succession, ask};
+use super::{Proofs, Succession, ask};
 use crate::data_dir::{DataDir, DataDirError};
 
 /// How long a starting node waits for an announcement, unless its cluster works.
@@ -105,8 +105,18 @@ impl Continuations {
 }
 
 impl Succession {
+    /// A reserve that was stopped during the recovery may have been promoted since, and would repeat the same deliveries.
+    fn open_announcement(&self, sealed: &[String]) -> Option<Continuation> {
+        self.proofs().open_announcement(sealed).or_else(|| {
+            let state = self.consensus.view().state.clone();
+            let own = recovery::promotions(&state).pop().filter(|promotion| promotion.cluster == self.cluster)?;
+            let continuation = Proofs::new(&self.secrets.current(), &own.former_cluster).open_announcement(sealed)?;
+            (continuation.since_ms < own.promoted_ms).then_some(continuation)
+        })
+    }
+
     pub(super) async fn answer_announcement(&self, sealed: &[String]) -> PlainAnswer {
-        let Some(continuation) = self.proofs().open_announcement(sealed) else { return PlainAnswer::Refused };
+        let Some(continuation) = self.open_announcement(sealed) else { return PlainAnswer::Refused };
         if let Phase::Starting(heard) = &mut *self.continuations.phase.lock() {
             *heard = Some(continuation);
             return PlainAnswer::Noted;

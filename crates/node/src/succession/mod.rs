@@ -8,7 +8,7 @@
 //! | `proofs` | what makes an inquiry, a notice and a receipt credible |
 //! | `old_site` | how a node learns that it was replaced, and stops |
 //! | `new_site` | sends the notices and records the receipts |
-//! | `announcement` | how a restored node announces itself to the old cluster |
+//! | `announcement` | how a restored cluster announces itself to the old one |
 //! | `continued` | how the nodes of that cluster stop |
 //! | `rivals` | the nodes of a second cluster that keep running |
 
@@ -34,7 +34,7 @@ use tokio::time::timeout;
 use crate::ReserveProgress;
 use crate::data_dir::DataDir;
 
-pub(crate) use announcement::Announcement;
+pub(crate) use announcement::{prepare_announcement, seal_announcement};
 pub(crate) use continued::{Continuation, Continuations};
 pub(crate) use old_site::Superseded;
 pub(crate) use proofs::Proofs;

@@ -18,7 +18,7 @@ pub(super) fn add(routes: &mut Routes) {
     routes
         .post("/cluster/oldSite/endNotices", end_notices)
         .named("endOldSiteNotices", "Stops sending notices to the old nodes that have not confirmed the promotion")
-        .explained("Use this only when those nodes can never run again.")
+        .explained("Also ends the announcements of a restore. Use this only when those nodes can never run again.")
         .refuses(&[Code::VersionConflict]);
 }
 
@@ -28,7 +28,8 @@ async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<OldSite> {
 
 async fn end_notices(admin: web::Data<Admin>, Administer(caller): Administer) -> Result<web::Json<OldSite>, ApiError> {
     let state = admin.fresh_view().await?.state;
-    if let Some(command) = recovery::end_of_notices(&state, |_| true, &caller.name, now_ms()) {
+    let notices = recovery::end_of_notices(&state, |_| true, &caller.name, now_ms());
+    for command in notices.into_iter().chain(recovery::end_of_announcements(&state, &caller.name, now_ms())) {
         admin.change(&caller, command).await?;
     }
     Ok(web::Json(view(&admin.view().state)))
@@ -46,6 +47,7 @@ fn view(state: &State) -> OldSite {
         promoted_at: last.as_ref().map(|last| from_ms(last.promoted_ms)),
         is_forced: last.is_some_and(|last| last.is_forced),
         unconfirmed: recovery::old_nodes(state).into_iter().map(shown).collect(),
+        announced_at: recovery::announcements(state, now_ms()).into_iter().flat_map(|one| one.addresses).collect(),
     }
 }
 

@@ -9,11 +9,13 @@
 //! | `counters`, `estimated_names` | the use of each `{counter}`, and the names that may exist at a receiver |
 //! | `promoted`, `promotion` | promoting a reserve |
 //! | `former_cluster`, `restore_point`, `notes` | the clusters that this one descends from |
+//! | `announcements` | what keeps those clusters from starting again |
 //! | `late_files` | comparing an old site with its promoted reserve |
 //! | `late_changes`, `late_runs` | restoring the changes that the reserve lacks |
 //! | `repeated_uploads` | late uploads that their partners repeat after that restore |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
+mod announcements;
 mod answers;
 mod command;
 mod copied_disks;
@@ -42,6 +44,7 @@ pub(crate) mod snapshot;
 
 pub use crate::parameters::{FormerCluster, ROUND_IDS, RestorePoint, lost_periods, restore_points};
 pub use crate::transfers::RESTORE_KIND;
+pub use announcements::{Announcement, announcements, end_of_announcements, start_of_announcement};
 pub use command::RecoveryCommand;
 pub use copied_disks::{COPIES_AUTHOR, SkippedCounter, copies_term};
 pub(crate) use counters::take_numbers;

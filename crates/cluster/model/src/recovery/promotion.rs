@@ -111,17 +111,20 @@ pub fn end_of_notices(
     now_ms: u64,
 ) -> Option<Command> {
     let (ended, left): (Vec<_>, Vec<_>) = old_nodes(state).into_iter().partition(is_meant);
-    let version = state.parameters.effective(parameter_names::OLD_NODES, None).filter(|_| !ended.is_empty())?.version;
-    Some(Command::set_parameter(
-        ParameterChange {
-            name: parameter_names::OLD_NODES.to_owned(),
-            node: None,
-            value: list_text(&left),
-            expected_version: Some(version),
-        },
-        changed_by.to_owned(),
-        now_ms,
-    ))
+    (!ended.is_empty()).then(|| change_of_list(state, parameter_names::OLD_NODES, &left, changed_by, now_ms))
+}
+
+/// The command that replaces a list. It is rejected if a stored list has changed.
+pub(super) fn change_of_list<T: Serialize>(
+    state: &State,
+    name: &str,
+    items: &[T],
+    changed_by: &str,
+    now_ms: u64,
+) -> Command {
+    let expected_version = state.parameters.effective(name, None).map(|row| row.version);
+    let change = ParameterChange { name: name.to_owned(), node: None, value: list_text(items), expected_version };
+    Command::set_parameter(change, changed_by.to_owned(), now_ms)
 }
 
 /// The cluster whose id names the folder of a blob's object. A promoted cluster inherits the objects of its predecessors.
@@ -157,7 +160,7 @@ pub fn reason_for_holding(state: &State, event: EventId) -> &'static str {
     }
 }
 
-fn read_list<T: DeserializeOwned>(state: &State, name: &str) -> Vec<T> {
+pub(super) fn read_list<T: DeserializeOwned>(state: &State, name: &str) -> Vec<T> {
     read_note(state, name).unwrap_or_default()
 }
 

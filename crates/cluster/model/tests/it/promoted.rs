@@ -196,6 +196,21 @@ fn the_stored_lists_keep_their_form() {
 }
 
 #[test]
+fn an_announcement_is_stored_once_and_outlives_a_further_recovery() {
+    const STORED: &str = r#"[{"sealed":["c0"],"addresses":["n2:1"],"until_ms":9000000000000}]"#;
+    let stored: Vec<recovery::Announcement> = serde_json::from_str(STORED).unwrap();
+    let mut state = with_reserve(at_work());
+    state.apply(&recovery::start_of_announcement(&state, &stored[0], CREATED_MS).unwrap()).unwrap();
+    assert_eq!(state.parameters.effective(parameter_names::ANNOUNCEMENTS, None).unwrap().value, STORED);
+    assert_eq!(recovery::start_of_announcement(&state, &stored[0], CREATED_MS), None);
+    assert_eq!(recovery::announcements(&promoted(&state, true, &[]), CREATED_MS), stored);
+    assert_eq!(recovery::announcements(&state, stored[0].until_ms), []);
+
+    state.apply(&recovery::end_of_announcements(&state, "ada", CREATED_MS).unwrap()).unwrap();
+    assert_eq!(recovery::announcements(&state, CREATED_MS), []);
+}
+
+#[test]
 fn withdrawn_waivers_leave_the_holds_of_a_promotion_without_them() {
     let former = with_reserve(at_work());
     let expected = promoted(&former, true, &[]);

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use super::RestoreOptions;
 use crate::addresses;
 use crate::data_dir::{DataDir, DataDirError, Identity};
-use crate::succession::{Announcement, Proofs, ask};
+use crate::succession::{Proofs, ask, prepare_announcement, seal_announcement};
 
 /// Generous, because a primary that is only slow must not count as lost.
 pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -47,6 +47,9 @@ pub(crate) struct OriginalCluster {
     /// The original has handed over, and counts as working only if it has been opened again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_for_planned_switch: bool,
+    /// An isolated copy seals it at its first start, because it may rotate its secret before the isolation ends.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    announcement: Option<recovery::Announcement>,
 }
 
 /// The service manager must not repeat this start, because one attempt would meet the original during an election or a restart.
@@ -94,6 +97,7 @@ impl OriginalCluster {
             is_for_isolated_copy: false,
             is_for_promotion: false,
             is_for_planned_switch: false,
+            announcement: None,
         }
     }
 
@@ -159,6 +163,10 @@ impl OriginalCluster {
 
     /// Refuses the first start of a restored node while the original works. It may have worked until now, so the lost period ends here.
     pub(crate) async fn check_stopped(dir: &DataDir, pki: &Store, own_address: &str) -> anyhow::Result<()> {
+        if let Some(original) = Self::of_isolated_copy(dir)?.filter(|note| note.announcement.is_none()) {
+            let announcement = Some(original.announcement(&pki.load_secrets()?, own_address)?);
+            return Ok(Self { announcement, ..original }.leave_note(dir)?);
+        }
         let Some(original) = Self::unasked_in(dir)? else { return Ok(()) };
         let secrets = pki.load_secrets()?;
         if original.is_for_planned_switch {
@@ -167,7 +175,7 @@ impl OriginalCluster {
         }
         if !original.is_for_promotion {
             original.check(dir, &secrets, &[]).await?;
-            original.prepare_announcement(dir, &secrets, own_address)?;
+            prepare_announcement(dir, original.announcement(&secrets, own_address)?)?;
         } else if original.runs_pending_steps && original.find_working(dir, &secrets, &[]).await.is_some() {
             let log_folder = dir.raft();
             tokio::task::spawn_blocking(move || withdraw_waivers(&log_folder)).await??;
@@ -184,17 +192,20 @@ impl OriginalCluster {
         Ok(Self::remove_note(dir)?)
     }
 
-    fn prepare_announcement(&self, dir: &DataDir, secrets: &SecretSet, own_address: &str) -> anyhow::Result<()> {
+    fn announcement(&self, secrets: &SecretSet, own_address: &str) -> anyhow::Result<recovery::Announcement> {
         let addresses = self.members.iter().map(|(_, address)| address.clone()).collect();
-        Announcement::prepare(dir, &Proofs::new(secrets, &self.cluster_id), own_address, addresses)
+        seal_announcement(&Proofs::new(secrets, &self.cluster_id), own_address, addresses)
     }
 
-    /// Replaces the note of a copy whose isolation has ended with an announcement.
-    pub(crate) fn take_over_as_copy(dir: &DataDir, secrets: &SecretSet, own_address: &str) -> anyhow::Result<()> {
-        let note = dir.read_versioned::<Self>(&note_file(dir), FORMAT_VERSION)?;
-        let Some(original) = note.filter(|note| note.is_for_isolated_copy) else { return Ok(()) };
-        original.prepare_announcement(dir, secrets, own_address)?;
-        Ok(Self::remove_note(dir)?)
+    fn of_isolated_copy(dir: &DataDir) -> Result<Option<Self>, DataDirError> {
+        Ok(dir.read_versioned::<Self>(&note_file(dir), FORMAT_VERSION)?.filter(|note| note.is_for_isolated_copy))
+    }
+
+    /// Replaces the note of a copy whose isolation has ended with its announcement.
+    pub(crate) fn take_over_as_copy(dir: &DataDir) -> Result<(), DataDirError> {
+        let Some(original) = Self::of_isolated_copy(dir)? else { return Ok(()) };
+        original.announcement.map_or(Ok(()), |sealed| prepare_announcement(dir, sealed))?;
+        Self::remove_note(dir)
     }
 
     /// Refuses the end of an isolation while the original works. The note stays, because the isolation may still fail to end.
@@ -294,6 +305,7 @@ mod tests {
             "format_version": 1, "cluster_id": "0000000000000000000000000000002a", "members": [[2, "two.example:7000"]],
             "restored_ms": 9, "runs_pending_steps": true, "was_seen_working": true, "is_for_isolated_copy": true,
             "is_for_promotion": true, "is_for_planned_switch": true,
+            "announcement": {"sealed": ["c0"], "addresses": ["two.example:7000"], "until_ms": 9},
         });
         let folder = tempfile::tempdir().unwrap();
         let dir = DataDir::new(folder.path());

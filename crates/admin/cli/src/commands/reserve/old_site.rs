@@ -13,7 +13,7 @@ use crate::output::{Format, answer, table};
 pub(crate) struct OldSiteArguments {
     #[command(flatten)]
     connection: ConnectionArguments,
-    /// Stop sending notices to these nodes. Use this only when they can never run again.
+    /// Stop sending notices and announcements to these nodes. Use this only when they can never run again.
     #[arg(long)]
     end_notices: bool,
 }
@@ -25,6 +25,13 @@ pub(super) async fn run(arguments: &OldSiteArguments, format: Format) -> Result<
 }
 
 fn shown(site: &OldSite) -> String {
+    if site.announced_at.is_empty() {
+        return promotion(site);
+    }
+    format!("{}\na restore or a recovery is announced at {}", promotion(site), site.announced_at.join(", "))
+}
+
+fn promotion(site: &OldSite) -> String {
     let Some(time) = site.promoted_at else { return "this cluster was not promoted from a reserve".to_owned() };
     let promoted = format!("promoted at {time:.0}, {}", if site.is_forced { "by force" } else { "after a hand-over" });
     if site.unconfirmed.is_empty() {
