@@ -190,8 +190,11 @@ fn opens_files(step: &Step) -> bool {
 impl Judgement<'_> {
     pub(super) fn find_import(&mut self, index: usize) {
         let file = &self.files[index].file;
+        // An import has no id, but a file with its contents has the same one.
+        let compares_ids =
+            self.state.parameters.asks_when_in_doubt() && self.check.files.iter().any(|one| one.id.is_some());
         // A schedule that asks for imported files must not find them to be their own duplicates.
-        if !self.check.compares_contents || file.transfer.is_imported() {
+        if !(self.check.compares_contents || compares_ids) || file.transfer.is_imported() {
             return;
         }
         let own = (file.length > 0).then_some(file.sha256);

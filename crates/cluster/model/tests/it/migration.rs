@@ -342,6 +342,15 @@ fn a_guard_holds_the_repetition_of_an_imported_file_that_is_gone() {
 }
 
 #[test]
+fn a_guard_with_only_an_id_holds_the_repetition_of_an_import() {
+    let mut state = guarded();
+    set_when_in_doubt(&mut state, "ask");
+    apply(&mut state, [begin_import("a"), imported("a", "in/old", 70)]);
+    assert_eq!(judged(&mut state, "a", "other", 71, crate::guards::with_id("M1")), "");
+    assert!(judged(&mut state, "a", "pay", 70, crate::guards::with_id("M2")).contains("same contents as old"));
+}
+
+#[test]
 fn the_upgrade_shows_earlier_imports_to_a_later_guard() {
     let mut state = three_nodes();
     let previous = state.use_formats(Release::PREVIOUS, "test", CREATED_MS);
