@@ -65,6 +65,9 @@ async fn each_generation_is_followed_by_its_own_trigger_whatever_else_is_sent() 
     })
     .await?;
     assert_eq!(server.commands(&["STOR"]), ["STOR 'PROD.IN(+1)'", "STOR 'PROD.GO(+1)'"].repeat(6));
+
+    scene.drained(0).await?;
+    assert!(scene.refusal("schedule run alice job").await?.contains("would deliver them again"));
     Ok(())
 }
 

@@ -45,7 +45,7 @@ pub fn route_hazards(state: &State, steps: &[Step], users: RouteUsers<'_>) -> Ve
     let rivalries = if is_paused(steps) { Vec::new() } else { crate::rival_fetches::rivalries(state, steps, users) };
     let rivalries = rivalries.into_iter().map(|(hazard, message)| (hazard, of_kind("fetch", Some(message))));
     let found = [
-        (Hazard::RepeatedDelivery, repeated_delivery(steps)),
+        (Hazard::RepeatedDelivery, repeated_delivery(steps).filter(|_| !is_paused(steps))),
         (Hazard::UndeclaredCleanUp, undeclared_clean_up(steps)),
         (Hazard::LastingTrigger, crate::setting_warnings::lasting_trigger(steps).filter(|_| delivers(steps))),
         (Hazard::OverwritingPartners, overwriting_partners(state, steps, users)),
@@ -77,13 +77,13 @@ fn selections(steps: &[Step]) -> impl Iterator<Item = (usize, SelectStep)> {
 }
 
 /// Each run of a paused schedule is a person's command.
-pub(crate) fn is_paused(steps: &[Step]) -> bool {
+pub fn is_paused(steps: &[Step]) -> bool {
     let schedule = steps.first().filter(|step| step.kind() == "schedule").and_then(StepChange::of);
     matches!(schedule, Some(StepChange::Schedule(schedule)) if schedule.paused)
 }
 
-/// The gate holds the repetitions of a file that a guard remembers.
-fn repeated_delivery(steps: &[Step]) -> Option<OrderError> {
+/// Finds a `select` whose files each run would deliver again. The gate holds the repetitions of a file that a guard remembers.
+pub fn repeated_delivery(steps: &[Step]) -> Option<OrderError> {
     let (position, _) = selections(steps).find(|(_, select)| !select.repeats)?;
     let mut unconfirmed = steps.to_vec();
     selections(steps).filter(|(_, select)| select.repeats).for_each(|(at, _)| unconfirmed[at] = Step::CHECKSUM);
@@ -98,7 +98,7 @@ fn repeated_delivery(steps: &[Step]) -> Option<OrderError> {
     let mut courses = crate::reading::with_unmet_conditions(&unconfirmed).into_iter().chain([unconfirmed]);
     let message = "no step takes the selected files or their results out of the reach of select, so each run would deliver them again: \
                    move or delete them, or set repeats on select";
-    (!is_paused(steps) && !guards_selections(steps, position) && (courses.any(repeats) || stays_in_reach))
+    (!guards_selections(steps, position) && (courses.any(repeats) || stays_in_reach))
         .then(|| OrderError::at(position, message))
 }
 

@@ -105,7 +105,7 @@ pub use guarding::{
     check_guard_positions, check_guard_protection, check_guarded_input, guard_check, spare_companions,
     wait_before_guard,
 };
-pub use hazards::{Hazard, RouteUsers, overwriting_partners, route_hazards};
+pub use hazards::{Hazard, RouteUsers, is_paused, overwriting_partners, repeated_delivery, route_hazards};
 pub use idle_routes::idle_route_warning;
 pub use kinds::*;
 pub use names::{Naming, NamingError};

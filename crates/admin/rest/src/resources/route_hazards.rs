@@ -6,6 +6,7 @@ use flotilla_routes::{Hazard, OrderError, RouteUsers};
 
 use super::routes::{check_against, misplaced_step, put_command};
 use crate::error::ApiError;
+use crate::problems::Code;
 
 /// Checks the route of an account, or without an account a shared one.
 pub(super) fn check(
@@ -64,4 +65,15 @@ fn hazards(state: &State, account: Option<&AccountName>, kind: &KindPattern) -> 
     let accounts: Vec<_> = members.chain(account).cloned().collect();
     let users = RouteUsers { accounts: &accounts, is_shared: account.is_none() };
     flotilla_routes::route_hazards(state, &row.route.steps, users)
+}
+
+/// Refuses a further run of a paused schedule that could not be resumed because it repeats its files.
+pub(super) fn check_further_run(state: &State, key: &(AccountName, KindPattern)) -> Result<(), ApiError> {
+    let Some((schedule, route)) = state.schedule(key) else { return Ok(()) };
+    let may_repeat =
+        schedule.runs_total > 0 && state.parameters.asks_when_in_doubt() && flotilla_routes::is_paused(&route.steps);
+    let hazard = may_repeat.then(|| flotilla_routes::repeated_delivery(&route.steps)).flatten();
+    hazard.map_or(Ok(()), |error| {
+        Err(ApiError::new(Code::WrongState, format!("the schedule has run before, and {}", error.message)))
+    })
 }

@@ -65,6 +65,7 @@ pub async fn run(
         );
         return Err(error.remedy("wait for it, or retry or cancel the event"));
     }
+    super::route_hazards::check_further_run(&state, &key)?;
     // A correction of the time does not change the date of a schedule's run.
     let uses_date = state.schedule(&key).is_some_and(|(_, route)| route.steps.iter().any(flotilla_routes::uses_date));
     if uses_date && state.clock_doubt().is_some() {
