@@ -12,8 +12,8 @@ use super::{all_routes_of, rests};
 use crate::names::{AccountName, FilePath};
 use crate::state::State;
 
-/// A file that passes more schedules before its delivery is followed only from the last ones.
-const STAGES_MAX: usize = 3;
+/// Schedules that move a file ever deeper would give it places without end.
+const PLACES_MAX: usize = 1000;
 /// Beyond this many ways through a route, its further conditions count as met.
 const COURSES_MAX: usize = 16;
 
@@ -198,7 +198,9 @@ impl Route {
         let mut places = self.prepared_places(state, &ExpectedPlace { path: path.clone(), has_name: true }, past);
         let mut seen = BTreeSet::new();
         let mut delivering = Vec::new();
-        for _ in 0..STAGES_MAX {
+        // A longer chain than this would be a loop.
+        let mut stages = all_routes_of(state, account);
+        while !places.is_empty() && stages.next().is_some() && seen.len() < PLACES_MAX {
             for (place, past) in std::mem::take(&mut places).into_iter().filter(|one| seen.insert(one.clone())) {
                 for route in all_routes_of(state, account).filter(|route| !rests(state, account, route)) {
                     let shares = |index| {

@@ -63,6 +63,20 @@ fn a_payment_is_open_and_unanswered_until_the_last_schedule_has_sent_it() {
 }
 
 #[test]
+fn a_payment_is_open_before_a_long_chain_of_schedules() {
+    let mut state = cluster(vec![action(ActionKind::Guard)]);
+    apply(&mut state, [answer_route("a"), paying("out")]);
+    for pair in ["in", "one", "two", "three", "four", "five", "out"].windows(2) {
+        let select = step(ActionKind::Select, &format!(r#""folder":"{}""#, pair[0]));
+        let moving = step(ActionKind::Move, &format!(r#""folder":"{}""#, pair[1]));
+        let kind = format!("file.scheduled.{}", pair[0]);
+        apply(&mut state, [route("a", &kind, vec![action(ActionKind::Schedule), select, moving])]);
+    }
+    check(&mut state);
+    assert!(answered(&mut state).is_empty() && report(&state).has_open());
+}
+
+#[test]
 fn a_payment_that_is_deleted_at_either_stage_is_not_accepted() {
     for folder in ["in", "out"] {
         let mut state = checked(vec![moving()]);
