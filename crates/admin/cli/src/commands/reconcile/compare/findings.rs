@@ -12,6 +12,7 @@ use super::row_status::RefusalSearch;
 
 const CHECKSUM_OF_NOTHING: &str = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 const UNNAMED_GENERATION: &str = "the number of this generation is not on record, so the list may have it under another name: compare by id or checksum";
+const UNCLEAR_STATUS: &str = "the status does not say that the receiver has accepted the file: ask the receiver";
 const NOT_ON_RECORD: &str = "the records have a gap, so Flotilla may have delivered more than it can show";
 
 /// The output of `--json`.
@@ -156,6 +157,10 @@ fn findings<'a>(files: &'a [DeliveredFile], list: &'a ReceiverList<'a>) -> Vec<L
         let kind = ListFindingKind::of(&entry, &files, rows.len())
             .or_else(|| is_repeated().then_some(ListFindingKind::CountsDiffer));
         let Some(mut kind) = kind.or_else(|| is_refused().then_some(ListFindingKind::RefusedByReceiver)) else {
+            if rows.iter().any(|row| refusals.has_unclear_status(row)) {
+                let kind = ListFindingKind::NotComparable;
+                findings.push(ListFinding { kind, entry, files, rows, reason: Some(UNCLEAR_STATUS) });
+            }
             continue;
         };
         // A file that seems to be missing invites a second delivery.

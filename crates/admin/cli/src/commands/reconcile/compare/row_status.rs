@@ -1,6 +1,6 @@
 //! Judges the other cells of a row. Receivers word a refusal as they like, so a word is harmless only if something explains it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use flotilla_api::{DeliveredFile, DeliveredFiles};
 
@@ -26,6 +26,8 @@ const SHORT_DENIALS: &str = "no n duplicate duplikat doublon";
 const MEASURES: &str = "size bytes length count times copies größe anzahl taille";
 /// The headings of a column that counts arrivals.
 const ARRIVAL_COUNTS: &str = "times copies arrivals deliveries";
+/// The headings of a column that says what has become of a file.
+const STATUSES: &str = "status state result outcome ergebnis statut";
 /// In a column with one of these words in its heading, numbers are codes.
 const STATUS_HEADINGS: &str = "status state result outcome code rc error reason ergebnis fehler statut état résultat";
 
@@ -102,6 +104,8 @@ pub(super) struct RefusalSearch {
     compared: usize,
     /// The columns that confirm arrivals, by their heading or in some row. Only there do `no` and `NOK` deny one.
     confirming: BTreeSet<usize>,
+    /// The columns with a heading such as `Status`, each with whether some row has a confirmation there.
+    statuses: BTreeMap<usize, bool>,
     /// The columns with a heading such as `Rejected`.
     refusing: BTreeSet<usize>,
     measuring: BTreeSet<usize>,
@@ -121,8 +125,9 @@ impl RefusalSearch {
             has(CONFIRMATIONS, &word) && !has(ASSENTS, &word)
         });
 
-        let mut confirming = headed(&[CONFIRMATIONS, "status state result outcome ergebnis statut"]);
-        confirming.extend(confirmations.map(|(index, _)| index));
+        let confirmed: BTreeSet<_> = confirmations.map(|(index, _)| index).collect();
+        let statuses = headed(&[STATUSES]).into_iter().map(|index| (index, confirmed.contains(&index))).collect();
+        let confirming = &headed(&[CONFIRMATIONS, STATUSES]) | &confirmed;
         let with_word = |wanted: &str| -> BTreeSet<usize> {
             let headings = list.left_out.iter().flat_map(|row| words_by_column(row));
             headings.filter(|(_, word)| has(wanted, word)).map(|(index, _)| index).collect()
@@ -131,7 +136,7 @@ impl RefusalSearch {
         let measuring =
             &(&with_word(MEASURES) - &with_word(DENIALS)) - &with_word("duplicate duplicates retry retries");
         let counting = &with_word(ARRIVAL_COUNTS) & &measuring;
-        Self { compared: list.column.index, confirming, refusing, measuring, counting }
+        Self { compared: list.column.index, confirming, statuses, refusing, measuring, counting }
     }
 
     /// Whether the row gives a size or a count of zero.
@@ -142,6 +147,16 @@ impl RefusalSearch {
     /// Whether the row says that it stands for several arrivals.
     pub(super) fn is_repeated(&self, row: &ListedRow) -> bool {
         self.counting.iter().any(|index| is_several(row.cell(*index)))
+    }
+
+    /// Whether the row's status is a reason code of ISO 20022, such as `AM05`, or lacks the confirmation that other rows have.
+    pub(super) fn has_unclear_status(&self, row: &ListedRow) -> bool {
+        self.statuses.iter().any(|(index, others_confirm)| {
+            let cell = row.cell(*index);
+            let is_code = matches!(cell.as_bytes(), [b'A'..=b'Z', b'A'..=b'Z', b'0'..=b'9', b'0'..=b'9']);
+            let is_fine = words(cell).any(|word| has(CONFIRMATIONS, &word) || has(DENIALS, &word) || word == "0");
+            is_code || (*others_confirm && !is_fine)
+        })
     }
 
     /// The name of a file, such as `failed-payments.xml`, does not count.

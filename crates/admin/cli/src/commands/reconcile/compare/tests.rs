@@ -206,6 +206,21 @@ fn only_equal_lists_end_with_0() {
 }
 
 #[test]
+fn a_status_that_confirms_nothing_is_not_equal() {
+    let files = [file(1, "a.xml", "A1"), file(2, "b.xml", "B1")];
+    for (first, second, is_equal) in [
+        ("OK", "booked", true),
+        ("new", "archived", true),
+        ("OK", "pending", false),
+        ("OK", "", false),
+        ("AM05", "AM05", false),
+    ] {
+        let result = compare(&files, format!("File;Status\na.xml;{first}\nb.xml;{second}")).unwrap();
+        assert_eq!(result["verdict"] == "equal", is_equal, "{first}, {second}: {result}");
+    }
+}
+
+#[test]
 fn a_gap_may_explain_what_only_the_receiver_has() {
     let mut sent = delivered(&[file(1, "a.xml", "A1"), file(2, "b.xml", "B1")]);
     let flotilla_api::ReportPeriod { since, until, .. } = sent.period;

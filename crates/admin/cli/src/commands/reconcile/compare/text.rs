@@ -62,7 +62,9 @@ fn heading(kind: ListFindingKind) -> &'static str {
         ListFindingKind::RefusedByReceiver => {
             "Delivered, but the list says that it is refused or missing (ask the receiver):"
         }
-        ListFindingKind::NotComparable => "Not compared, because a name, value or cell is missing (try another --by):",
+        ListFindingKind::NotComparable => {
+            "Not compared, because a name, value or cell is missing or unclear (try another --by):"
+        }
         ListFindingKind::UnknownNotListed => {
             "Outcome unknown, and not listed (the file may still have arrived: ask the receiver before you send it again):"
         }
