@@ -74,7 +74,7 @@ impl RowRemarks {
                 RowRemark::PossibleOtherDelimiter => "may be an entry with another delimiter, which would be missing",
                 RowRemark::PossibleTitle => "counted from here, with any titles",
                 RowRemark::OtherCurrency => "mentions another currency, and the sum converts no amounts",
-                RowRemark::OtherType => "has an amount, but no value of the step chooses it",
+                RowRemark::OtherType => "has an amount, but no value of the step reads it",
                 RowRemark::UnclearType => {
                     "has an amount that no sum includes, and its tested field is empty or only resembles a chosen text"
                 }

@@ -12,7 +12,7 @@ use crate::error::Mistake;
 use crate::line_layout::{LineCheck, characters_in, possible_lengths};
 use crate::remarks::{RowRemark, RowRemarks};
 use crate::wanted::{Function, Tally, TextTest, Wanted};
-use crate::{COLUMNS_MAX, Decimal, FileFormat, ROW_BYTES_MAX, ReadError, ReadPosition, ReadProblem};
+use crate::{COLUMNS_MAX, FileFormat, ROW_BYTES_MAX, ReadError, ReadPosition, ReadProblem};
 
 #[derive(Clone, Debug)]
 pub(crate) enum RowField {
@@ -184,9 +184,9 @@ impl RowSource {
     }
 
     /// The remark on a row with an amount that only tests with `=` keep out of this sum.
-    fn omission(&self, rows: &dyn Rows, row: &Row, wanted: &Wanted) -> Option<RowRemark> {
+    fn omission(&self, rows: &dyn Rows, row: &Row) -> Option<RowRemark> {
         let amount = self.field.as_ref()?.cell(rows, row).ok()?;
-        let is_zero = wanted.number(amount.text.trim()).ok()? == Decimal::default();
+        let has_amount = amount.text.contains(|digit| ('1'..='9').contains(&digit));
         let mut remark = None;
         for condition in &self.conditions {
             let RowCondition::Field(field, test) = condition else { return None };
@@ -195,7 +195,7 @@ impl RowSource {
                 remark = Some(if test.resembles(&text) { RowRemark::UnclearType } else { RowRemark::OtherType });
             }
         }
-        remark.filter(|_| !is_zero)
+        remark.filter(|_| has_amount)
     }
 
     /// Whether the conditions choose this row of totals on purpose: by its place or by its label.
@@ -282,7 +282,7 @@ fn refuse_outliers(wanted: &[Wanted], searches: &[OutlierSearch], remarks: &mut 
 /// Names a row of CSV whose amount no value has chosen.
 fn note_omission(rows: &dyn Rows, row: &Row, wanted: &[Wanted], sources: &[RowSource], remarks: &mut RowRemarks) {
     let sums = wanted.iter().zip(sources).filter(|(wanted, _)| wanted.function == Function::Sum);
-    let found = sums.clone().filter_map(|(wanted, source)| source.omission(rows, row, wanted)).max();
+    let found = sums.clone().filter_map(|(_, source)| source.omission(rows, row)).max();
     if let Some(remark) = found.filter(|_| !sums.clone().any(|(_, source)| source.excludes_on_purpose(rows, row))) {
         remarks.doubts_total |= remark == RowRemark::UnclearType;
         remarks.add(remark, row.position);
@@ -309,6 +309,8 @@ pub(crate) fn read(
     let mut length_before = None;
     let may_have_titles = matches!(checks, RowChecks::Totals { may_have_titles: true, .. });
     let is_csv = matches!(checks, RowChecks::Delimiters | RowChecks::Totals { .. });
+    let sums = wanted.iter().zip(sources).filter(|(wanted, _)| wanted.function == Function::Sum);
+    let is_summed = |source: &RowSource| sums.clone().any(|(_, summed)| summed.span() == source.span());
     while has_row {
         has_row = rows.next(&mut next)?;
         let mut role = RowRole::Entry;
@@ -331,7 +333,7 @@ pub(crate) fn read(
         for (index, (((wanted, source), tally), search)) in values.enumerate() {
             let failed = |problem| ReadError::Value { name: wanted.name.clone(), position: row.position, problem };
             let is_taken = source.takes(rows, &row, is_first, !has_row, wanted).map_err(failed)?;
-            is_chosen |= is_taken && !source.conditions.is_empty();
+            is_chosen |= is_taken && is_summed(source);
             let is_checked = wanted.is_total() && !wanted.takes_all_rows;
             let check = LineCheck { rows: &*rows, row: &row, wanted, source, has_usual_length };
             if let Some(lengths) = record_lengths.as_deref().filter(|_| is_checked) {
