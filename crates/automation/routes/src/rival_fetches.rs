@@ -212,12 +212,22 @@ fn forms_of<'a>(
     })
 }
 
+/// The name itself, and those of the other sites with the same address and user.
+fn names_of_site<'a>(state: &'a State, name: &'a str) -> Vec<&'a str> {
+    let has_few_sites = state.integrations.of_kind(Integration::SITE).nth(ALIASED_SITES_MAX).is_none();
+    let aliases = if has_few_sites { gate::aliases_of(state, name) } else { Vec::new() };
+    aliases.into_iter().chain([name]).collect()
+}
+
 fn has_rival(state: &State, own: &FetchStep, users: RouteUsers<'_>) -> bool {
     if users.is_shared && !users.accounts.is_empty() && has_fixed_place(own) && compete(own, own) {
         return true;
     }
     let mut by_place = BTreeMap::new();
-    for form in forms_of(state, own, users.accounts.iter()).filter(has_fixed_place) {
+    let mut first_names = BTreeMap::new();
+    for mut form in forms_of(state, own, users.accounts.iter()).filter(has_fixed_place) {
+        let first_name = || names_of_site(state, &form.site).into_iter().min().unwrap_or_default().to_owned();
+        form.site = first_names.entry(form.site.clone()).or_insert_with(first_name).clone();
         let place = (form.site.clone(), folder_of(&form).to_owned());
         if by_place.insert(place, form.clone()).is_some_and(|earlier| compete(&earlier, &form)) {
             return true;
@@ -238,9 +248,7 @@ fn has_rival(state: &State, own: &FetchStep, users: RouteUsers<'_>) -> bool {
 
 /// Whether a stored route competes with `own` for an account other than these.
 fn has_rival_route(state: &State, own: &FetchStep, accounts: &BTreeSet<&AccountName>) -> bool {
-    let has_few_sites = state.integrations.of_kind(Integration::SITE).nth(ALIASED_SITES_MAX).is_none();
-    let mut sites = if has_few_sites { gate::aliases_of(state, &own.site) } else { Vec::new() };
-    sites.push(&own.site);
+    let sites = names_of_site(state, &own.site);
     // These may reach the site through a value of the partner.
     let shared = state.routes.shared_routes().iter().map(|(kind, row)| (None, Some(kind), &row.route));
     let stored = shared.chain(sites.iter().flat_map(|site| state.routes.with_integration(site)));
