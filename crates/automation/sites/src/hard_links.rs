@@ -236,7 +236,7 @@ impl FileOwnership {
     }
 
     pub(crate) fn is_owned_by(&self, login: &str) -> bool {
-        self.owner == login && !is_root(login)
+        self.owner == login
     }
 
     /// Whether the modes prove that the partner can add files to this folder.

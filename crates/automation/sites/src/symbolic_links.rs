@@ -129,27 +129,22 @@ impl Session {
     }
 
     /// Fails if the path lies in the home of a known partner who could not have uploaded it there.
-    pub(crate) async fn check_partner_writes(&self, path: &str) -> Result<()> {
+    pub async fn check_partner_writes(&self, path: &str) -> Result<()> {
         let is_checked = self.old_user.is_sender && self.old_user.is_known() && !self.is_own_login();
         let Some(home) = self.partner_home.as_deref().filter(|home| is_checked && *home != "/") else { return Ok(()) };
+        let login = self.settings().user.as_deref().unwrap_or_default();
+        let mut may_write = false;
         let folders = path.rmatch_indices('/').map(|(end, _)| &path[..=end]);
         for folder in folders.take_while(|folder| folder.starts_with(home)).map(|folder| folder.trim_end_matches('/')) {
-            let connection = self.link().await?;
-            let (listed, name) = match connection.protocol().links_and_folders(folder).await {
-                // The site's user may be allowed only to add files.
-                Err(SiteError::Refused(_)) => {
-                    let (parent, name) = folder.rsplit_once('/').unwrap_or(("", folder));
-                    (connection.protocol().links_and_folders(parent).await, name)
-                }
-                listed => (listed, "."),
-            };
-            let Some(entries) = found(listed)? else { continue };
-            let Some(ownership) = entries.ownerships.get(name) else { return Ok(()) };
-            if ownership.lets_write(&self.old_user) {
-                return Ok(());
+            let Some(ownership) = self.ownership_of(folder).await? else { continue };
+            // An earlier upload may have made the folder. Root has also made those that the home begins with.
+            let is_nested = folder.get(home.len()..).is_some_and(|rest| rest.contains('/'));
+            if ownership.is_owned_by(login) && (login != "root" || is_nested) && !may_write {
+                may_write = ownership.lets_write(&self.old_user);
+                continue;
             }
-            // An earlier upload may have made the folder.
-            if !self.settings().user.as_deref().is_some_and(|login| ownership.is_owned_by(login)) {
+            may_write |= ownership.lets_write(&self.old_user);
+            if !may_write || ownership.entry_problem(&self.old_user).is_some() {
                 return Err(SiteError::Refused(format!(
                     "the partner may not be allowed to write into {folder:?}; change its owner or mode, or name the \
                      partner's user or group in the variable old_user or old_groups"
@@ -157,6 +152,20 @@ impl Session {
             }
         }
         Ok(())
+    }
+
+    /// `None` if the folder is missing, or the server shows no modes.
+    async fn ownership_of(&self, folder: &str) -> Result<Option<FileOwnership>> {
+        let connection = self.link().await?;
+        let (listed, name) = match connection.protocol().links_and_folders(folder).await {
+            // The site's user may be allowed only to add files.
+            Err(SiteError::Refused(_)) => {
+                let (parent, name) = folder.rsplit_once('/').unwrap_or(("", folder));
+                (connection.protocol().links_and_folders(parent).await, name)
+            }
+            listed => (listed, "."),
+        };
+        Ok(found(listed)?.and_then(|mut entries| entries.ownerships.remove(name)))
     }
 
     /// The folder's entry in its parent, as the folder itself shows it. The site's user may be allowed only to enter that parent.

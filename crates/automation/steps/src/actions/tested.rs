@@ -98,6 +98,9 @@ impl StepRun<'_> {
             paths.iter().chain(plan.triggers.iter().map(|one| &one.path)).map(ToString::to_string).collect();
         let checked = &targets[..targets.len().min(TestedFiles::ITEMS_MAX)];
         let mut untested = self.check_folders(&step.site, &session, checked).await?;
+        for path in checked {
+            Box::pin(session.check_partner_writes(path)).await?;
+        }
         if !step.replaces {
             self.check_free_names(&step.site, &session, checked).await?;
             if session.is_ftp_tree() {
