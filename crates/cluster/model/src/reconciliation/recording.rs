@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::addressee::Addressee;
-use super::fact::{Affected, ClosureKind, Decider, Fact, FactKind, Occasion, WorkPhase, bounded};
+use super::fact::{Affected, ClosureKind, Decider, Fact, FactKind, Occasion, WorkPhase, WorkStatus, bounded};
 use super::late_receipts::{NO_RUN, vouched_arrival};
 use super::ledger::FileLedger;
 use super::obligation::Obligation;
@@ -207,6 +207,17 @@ impl Transfer {
         obligations.iter().any(|one| one.is_open() && is_selected(one) && !one.is_requested_again)
     }
 
+    /// Whether a wait of this step is on record, and no failure or answer has ended it since.
+    fn awaits_same_message(&self, new: &WorkStatus) -> bool {
+        let latest = self.facts().iter().rev().find_map(|known| match &known.kind {
+            FactKind::Status(one) if one.affected == new.affected => Some(one.awaited_receipt().is_some()),
+            FactKind::Status(one) if one.phase == WorkPhase::Failed => Some(false),
+            FactKind::Denied(_) | FactKind::Owed(_) => Some(false),
+            _ => None,
+        });
+        latest.unwrap_or(false)
+    }
+
     fn is_changed_by(&self, fact: &Fact) -> bool {
         let changes_ledger = || FileLedger::of(self.facts(), u64::MAX).is_changed_by(fact);
         match &fact.kind {
@@ -230,6 +241,10 @@ impl Transfer {
                     FactKind::Status(one) if one.phase == WorkPhase::Retrying => Some(one),
                     _ => None,
                 });
+                // The wait for a receipt dates its message, so each message needs its own.
+                if new.awaited_receipt().is_some() && !self.awaits_same_message(new) {
+                    return changes_ledger();
+                }
                 let latest = retries.clone().rfind(|one| one.affected == new.affected);
                 latest != Some(new) && retries.count() < RETRY_REASONS_MAX && changes_ledger()
             }

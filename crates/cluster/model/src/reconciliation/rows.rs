@@ -4,14 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::addressee::Addressee;
 use super::endings::UNFINISHED;
-use super::fact::{Affected, Fact, FactKind, Handover, WorkPhase, WorkStatus};
+use super::fact::{Fact, FactKind, WorkPhase, WorkStatus};
 use super::ledger::{FileLedger, ReceiverCopy};
 use super::old_rows::facts_of;
 use super::recording::PARTS_MAX;
-use crate::As2Next;
 use crate::ids::{EventId, Sha256};
 use crate::names::{AccountName, FilePath};
+use crate::queue::EventState;
+use crate::state::State;
 use crate::transfers::{DeliveryId, Transfer};
+use crate::{As2Dispatch, As2Next};
 
 /// A file that has reached a destination, or may have.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,39 +33,70 @@ pub struct RecordedDelivery {
     pub has_unrecorded_parts: bool,
 }
 
-fn awaits_receipt(status: &WorkStatus, own: &Handover) -> bool {
-    matches!(status.affected, Affected::Steps { run, .. } if run == own.run)
-        && status
-            .reason
-            .strip_prefix(UNFINISHED)
-            .and_then(|cause| cause.strip_prefix(As2Next::WAITING))
-            .is_some_and(|rest| own.destination.name().is_some_and(|site| rest.starts_with(&format!(" of {site} "))))
+impl WorkStatus {
+    /// The rest of the reason, if the step waits for an AS2 receipt.
+    pub(super) fn awaited_receipt(&self) -> Option<&str> {
+        self.reason.strip_prefix(UNFINISHED)?.strip_prefix(As2Next::WAITING)
+    }
 }
 
-/// A receipt may confirm an attempt days later. The wait for it, or the doubt about that attempt, is closer to the arrival.
-fn arrival_ms(facts: &[Fact], copy: &ReceiverCopy<'_>) -> u64 {
-    let own = copy.handover;
+/// The time of the delivery's last attempt among these facts, if it had to wait for its receipt or was doubted. A receipt may come
+/// days after the arrival.
+fn attempt_ms(facts: &[Fact], run: EventId, id: DeliveryId, destination: &Addressee) -> Option<u64> {
+    let awaits_receipt = |status: &WorkStatus| {
+        let names = status.awaited_receipt().zip(destination.name());
+        names.is_some_and(|(rest, site)| rest.starts_with(&format!(" of {site} ")))
+    };
     let mut waiting_ms = None;
     let mut doubted_ms = None;
     for fact in facts {
         match &fact.kind {
-            FactKind::Arrived(one) if std::ptr::eq(&**one, own) => break,
-            FactKind::Status(status) if awaits_receipt(status, own) => waiting_ms = waiting_ms.or(Some(fact.at_ms)),
+            FactKind::Status(status) if status.affected.run() != Some(run) => {}
+            FactKind::Status(status) if awaits_receipt(status) => waiting_ms = waiting_ms.or(Some(fact.at_ms)),
             // A refused message is sent again by a retry.
-            FactKind::Status(status) if status.phase == WorkPhase::Failed && status.affected.run() == Some(own.run) => {
-                waiting_ms = None;
-            }
-            FactKind::Doubted(one) if one.id == own.id => doubted_ms = Some(fact.at_ms),
-            FactKind::Arrived(one) if one.id == own.id => (waiting_ms, doubted_ms) = (None, None),
-            FactKind::Denied(id) if **id == own.id => (waiting_ms, doubted_ms) = (None, None),
-            FactKind::Owed(plan) if plan.run == own.run => (waiting_ms, doubted_ms) = (None, None),
+            FactKind::Status(status) if status.phase == WorkPhase::Failed => waiting_ms = None,
+            FactKind::Doubted(one) if one.id == id => doubted_ms = Some(fact.at_ms),
+            FactKind::Arrived(one) if one.id == id => (waiting_ms, doubted_ms) = (None, None),
+            FactKind::Denied(denied) if **denied == id => (waiting_ms, doubted_ms) = (None, None),
+            FactKind::Owed(plan) if plan.run == run => (waiting_ms, doubted_ms) = (None, None),
             _ => {}
         }
-        if matches!(&fact.kind, FactKind::Doubted(one) if std::ptr::eq(&**one, own)) {
-            break;
-        }
     }
-    waiting_ms.or(doubted_ms).unwrap_or(copy.at_ms)
+    waiting_ms.or(doubted_ms)
+}
+
+fn arrival_ms(facts: &[Fact], copy: &ReceiverCopy<'_>) -> u64 {
+    let own = copy.handover;
+    let end = facts.iter().enumerate().find_map(|(index, fact)| match &fact.kind {
+        FactKind::Arrived(one) if std::ptr::eq(&**one, own) => Some(index),
+        FactKind::Doubted(one) if std::ptr::eq(&**one, own) => Some(index + 1),
+        _ => None,
+    });
+    end.and_then(|end| attempt_ms(&facts[..end], own.run, own.id, &own.destination)).unwrap_or(copy.at_ms)
+}
+
+/// The AS2 messages with the row's file that a partner has taken, and whose receipts are not yet overdue.
+pub fn unconfirmed_messages(state: &State, row: &Transfer) -> Vec<RecordedDelivery> {
+    let messages = state.as2.dispatches(row.id).map(|(_, message)| message);
+    let awaited = messages.filter(|message| message.envelope.is_some() && message.wait.is_some());
+    let delivery_of = |message: &As2Dispatch| {
+        let id = message.delivery;
+        let event = state.queue.events().get(&id.event);
+        let event = event.filter(|event| !matches!(event.state, EventState::OutcomeUnknown { .. }))?;
+        let destination = Addressee::Site(message.sealed.partner.as_str().to_owned());
+        let sent_ms = attempt_ms(row.facts(), event.run_id(), id, &destination);
+        Some(RecordedDelivery {
+            destination,
+            name: Some(message.sealed.name.clone()),
+            at_ms: sent_ms.unwrap_or(state.clock_ms()),
+            sha256: state.runs.work_files(event).get(id.position as usize)?.file.sha256,
+            event: id.event,
+            count: 1,
+            is_certain: false,
+            has_unrecorded_parts: false,
+        })
+    };
+    awaited.filter_map(delivery_of).collect()
 }
 
 /// Oldest first.

@@ -103,6 +103,19 @@ fn a_receipt_continues_the_run_whether_it_arrives_before_or_after_the_attempt_en
 }
 
 #[test]
+fn a_message_is_unconfirmed_from_its_acceptance_until_its_receipt() {
+    let (mut state, event) = posting();
+    let count =
+        |state: &State| reconciliation::unconfirmed_messages(state, state.transfer(TransferId(1)).unwrap()).len();
+    assert_eq!(count(&state), 0);
+    report(&mut state, event, FIRST, As2Change::Awaiting(As2Wait { until_ms: u64::MAX, reason: String::new() }));
+    ended(&mut state, event, waiting());
+    assert_eq!(count(&state), 1);
+    apply(&mut state, [receipt(FIRST, CONFIRMED)]);
+    assert_eq!(count(&state), 0);
+}
+
+#[test]
 fn a_failed_message_is_replaced_only_after_its_event_has_failed() {
     for result in [refused("decryption-failed"), As2Result::WrongMic("BB==, sha-256".to_owned())] {
         let (mut state, event) = posting();

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use flotilla_model::reconciliation::{
     Addressee, Reconciler, ReconciliationScope, RecordGap, RecordGapKind, RecordedDelivery, kept_values,
-    recorded_deliveries, recorded_side_files,
+    recorded_deliveries, recorded_side_files, unconfirmed_messages,
 };
 use flotilla_model::{EventId, Sha256, State, Stream, Transfer};
 use flotilla_reports::{DeliveredFile, DeliveredFiles, DeliveredValue, ReconciliationQuery};
@@ -120,7 +120,16 @@ impl Records<'_> {
             let row = view.transfer(row);
             found.add_side_files(&row, destination, &scope);
             let mut is_cut = false;
-            for delivery in deliveries_to(destination, &row) {
+            let mut deliveries = deliveries_to(destination, &row);
+            let mut unconfirmed = unconfirmed_messages(state, &row);
+            unconfirmed.retain(|one| {
+                let is_doubted = |known: &RecordedDelivery| !known.is_certain && known.name == one.name;
+                let is_visible =
+                    state.queue.events().get(&one.event).is_some_and(|run| !view.hides_account(run.account.as_str()));
+                one.destination == *destination && is_visible && !deliveries.iter().any(is_doubted)
+            });
+            deliveries.extend(unconfirmed);
+            for delivery in deliveries {
                 let is_asked = !delivery.is_certain && questions.awaits_answer(delivery.event);
                 if delivery.at_ms < scope.until_ms && (scope.since_ms <= delivery.at_ms || is_asked) {
                     if delivery.has_unrecorded_parts && !std::mem::replace(&mut is_cut, true) {

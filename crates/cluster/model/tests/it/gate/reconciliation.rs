@@ -166,6 +166,28 @@ fn a_message_is_dated_by_the_wait_for_its_receipt() {
 }
 
 #[test]
+fn a_message_that_replaces_a_refused_one_has_its_own_date() {
+    let mut state = cluster(vec![send()]);
+    let id = arrives(&mut state, "pay", 1);
+    let wait = |state: &mut State| {
+        let reason = "send: waiting for the receipt of site for pay".to_owned();
+        ended(state, id, WorkEnd::Waiting { reason, delay_ms: 500 });
+        let waiting_ms = state.clock_ms();
+        passes(state, 1000);
+        claimed(state, 1, 1);
+        waiting_ms
+    };
+    wait(&mut state);
+    ended(&mut state, id, failed());
+    passes(&mut state, 1000);
+    retry(&mut state, id);
+    let second_ms = wait(&mut state);
+
+    assert!(deliver(&mut state, id));
+    assert_eq!(recorded_deliveries(state.transfer(TransferId(1)).unwrap())[0].at_ms, second_ms);
+}
+
+#[test]
 fn a_success_without_its_delivery_does_not_balance() {
     let mut state = cluster(vec![send()]);
     let id = arrives(&mut state, "pay", 1);
