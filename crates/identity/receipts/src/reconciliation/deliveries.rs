@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use flotilla_model::administrators::UnitView;
 use flotilla_model::reconciliation::{
     Addressee, Reconciler, ReconciliationScope, RecordGap, RecordGapKind, RecordedDelivery, kept_values,
     recorded_deliveries, recorded_side_files, unconfirmed_messages,
@@ -81,9 +82,18 @@ impl CollectedFiles {
     }
 }
 
-fn deliveries_to(destination: &Addressee, row: &Transfer) -> Vec<RecordedDelivery> {
+/// Includes the AS2 messages that await their receipts, except those of the accounts that `view` hides.
+fn deliveries_to(state: &State, view: UnitView<'_>, destination: &Addressee, row: &Transfer) -> Vec<RecordedDelivery> {
     let mut deliveries = recorded_deliveries(row);
     deliveries.retain(|one| one.destination == *destination);
+    let mut unconfirmed = unconfirmed_messages(state, row);
+    unconfirmed.retain(|one| {
+        let is_doubted = |known: &RecordedDelivery| !known.is_certain && known.name == one.name;
+        let run = state.queue.events().get(&one.event);
+        let is_visible = run.is_some_and(|run| !view.hides_account(run.account.as_str()));
+        one.destination == *destination && is_visible && !deliveries.iter().any(is_doubted)
+    });
+    deliveries.extend(unconfirmed);
     deliveries
 }
 
@@ -120,16 +130,7 @@ impl Records<'_> {
             let row = view.transfer(row);
             found.add_side_files(&row, destination, &scope);
             let mut is_cut = false;
-            let mut deliveries = deliveries_to(destination, &row);
-            let mut unconfirmed = unconfirmed_messages(state, &row);
-            unconfirmed.retain(|one| {
-                let is_doubted = |known: &RecordedDelivery| !known.is_certain && known.name == one.name;
-                let is_visible =
-                    state.queue.events().get(&one.event).is_some_and(|run| !view.hides_account(run.account.as_str()));
-                one.destination == *destination && is_visible && !deliveries.iter().any(is_doubted)
-            });
-            deliveries.extend(unconfirmed);
-            for delivery in deliveries {
+            for delivery in deliveries_to(state, view, destination, &row) {
                 let is_asked = !delivery.is_certain && questions.awaits_answer(delivery.event);
                 if delivery.at_ms < scope.until_ms && (scope.since_ms <= delivery.at_ms || is_asked) {
                     if delivery.has_unrecorded_parts && !std::mem::replace(&mut is_cut, true) {
@@ -178,7 +179,7 @@ impl Records<'_> {
         let scope = ReconciliationScope { since_ms, until_ms: now_ms, ..ReconciliationScope::default() };
         let gaps = self.history.transfers_of_period(self.state, &scope, now_ms, |row| {
             side_files_at(destination, row).for_each(|file| remove_entries(&mut unique, file));
-            for delivery in deliveries_to(destination, row) {
+            for delivery in deliveries_to(self.state, UnitView::of_all(self.state), destination, row) {
                 let key = ArrivalKey::of(row, &delivery);
                 if !found.files.contains_key(&key) {
                     remove_entries(&mut unique, key.describe(row));

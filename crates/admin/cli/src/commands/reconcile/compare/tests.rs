@@ -211,7 +211,9 @@ fn a_status_that_confirms_nothing_is_not_equal() {
     for (first, second, is_equal) in [
         ("OK", "booked", true),
         ("new", "archived", true),
+        ("OK", "no errors", true),
         ("OK", "pending", false),
+        ("OK", "validation error", false),
         ("OK", "", false),
         ("AM05", "AM05", false),
     ] {
