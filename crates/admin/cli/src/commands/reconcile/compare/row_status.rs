@@ -154,9 +154,10 @@ impl RefusalSearch {
         self.statuses.iter().any(|(index, others_confirm)| {
             let cell = row.cell(*index);
             let is_code = matches!(cell.as_bytes(), [b'A'..=b'Z', b'A'..=b'Z', b'0'..=b'9', b'0'..=b'9']);
-            let denies_fault = words(cell).next().is_some_and(|first| first == "0")
-                || words(cell).eq(["no", "errors"].map(str::to_owned));
-            let is_fine = denies_fault || words(cell).any(|word| has(CONFIRMATIONS, &word));
+            let words: Vec<_> = words(cell).collect();
+            let words: Vec<_> = words.iter().map(String::as_str).collect();
+            let denies_fault = matches!(words[..], ["0", ..] | ["no", "error" | "errors"] | ["error", "free"]);
+            let is_fine = denies_fault || words.iter().any(|word| has(CONFIRMATIONS, word));
             is_code || (*others_confirm && !is_fine)
         })
     }
