@@ -186,7 +186,8 @@ impl RowSource {
     /// The remark on a row with an amount that only tests with `=` keep out of this sum.
     fn omission(&self, rows: &dyn Rows, row: &Row) -> Option<RowRemark> {
         let amount = self.field.as_ref()?.cell(rows, row).ok()?;
-        let has_amount = amount.text.contains(|digit| ('1'..='9').contains(&digit));
+        let has_only_currency = amount.text.chars().filter(|one| one.is_alphabetic()).count() <= 3;
+        let has_amount = has_only_currency && amount.text.contains(|digit| ('1'..='9').contains(&digit));
         let mut remark = None;
         for condition in &self.conditions {
             let RowCondition::Field(field, test) = condition else { return None };
@@ -310,7 +311,9 @@ pub(crate) fn read(
     let may_have_titles = matches!(checks, RowChecks::Totals { may_have_titles: true, .. });
     let is_csv = matches!(checks, RowChecks::Delimiters | RowChecks::Totals { .. });
     let sums = wanted.iter().zip(sources).filter(|(wanted, _)| wanted.function == Function::Sum);
-    let is_summed = |source: &RowSource| sums.clone().any(|(_, summed)| summed.span() == source.span());
+    let picks_amount = |source: &RowSource| {
+        !source.conditions.is_empty() && sums.clone().any(|(_, summed)| summed.span() == source.span())
+    };
     while has_row {
         has_row = rows.next(&mut next)?;
         let mut role = RowRole::Entry;
@@ -333,7 +336,7 @@ pub(crate) fn read(
         for (index, (((wanted, source), tally), search)) in values.enumerate() {
             let failed = |problem| ReadError::Value { name: wanted.name.clone(), position: row.position, problem };
             let is_taken = source.takes(rows, &row, is_first, !has_row, wanted).map_err(failed)?;
-            is_chosen |= is_taken && is_summed(source);
+            is_chosen |= is_taken && (wanted.function == Function::Sum || picks_amount(source));
             let is_checked = wanted.is_total() && !wanted.takes_all_rows;
             let check = LineCheck { rows: &*rows, row: &row, wanted, source, has_usual_length };
             if let Some(lengths) = record_lengths.as_deref().filter(|_| is_checked) {

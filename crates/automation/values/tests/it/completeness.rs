@@ -278,7 +278,9 @@ fn an_amount_that_no_value_chooses_is_named_or_needs_a_decision() {
         ("a=sum(c[a=D]),b=sum(c[a=D1])", "D1;Cem;5000", false, false),
         ("a=sum(c[a=D]),b=count()", "D1;Cem;5000", true, true),
         ("a=sum(c[a=D]),b=count([a!=T])", "D1;Cem;5000", true, true),
+        ("a=sum(c[a=D]),b=last(c)", "D1;Cem;5000", true, true),
         ("a=sum(c[a=D])", "D1;Cem;5000 EUR", true, true),
+        ("a=sum(c[a=D])", ";;Invoice 4711", false, false),
         ("a=sum(c[a=D]),b=sum(c)", "D1;Cem;5000", false, false),
         ("a=sum(c[a=D]),b=sum(b[a=C])|or:0", "D1;;5000", true, true),
     ] {
