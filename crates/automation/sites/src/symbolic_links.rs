@@ -139,12 +139,13 @@ impl Session {
             let Some(ownership) = self.ownership_of(folder).await? else { continue };
             // An earlier upload may have made the folder. Root has also made those that the home begins with.
             let is_nested = folder.get(home.len()..).is_some_and(|rest| rest.contains('/'));
-            if ownership.is_owned_by(login) && (login != "root" || is_nested) && !may_write {
+            let is_closed = ownership.entry_problem(&self.old_user).is_some();
+            if ownership.is_owned_by(login) && (login != "root" || (is_nested && !is_closed)) && !may_write {
                 may_write = ownership.lets_write(&self.old_user);
                 continue;
             }
             may_write |= ownership.lets_write(&self.old_user);
-            if !may_write || ownership.entry_problem(&self.old_user).is_some() {
+            if !may_write || is_closed {
                 return Err(SiteError::Refused(format!(
                     "the partner may not be allowed to write into {folder:?}; change its owner or mode, or name the \
                      partner's user or group in the variable old_user or old_groups"
