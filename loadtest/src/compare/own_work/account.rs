@@ -54,6 +54,8 @@ impl<'a> CaseAccount<'a> {
         };
         let spent = timed(self.testbed, run).await?;
         ensure!(failed_attempts(self.testbed).await? == failed_before, "an attempt of {steps:?} has failed");
+        // A schedule that leaves its files may run only once, and earlier releases have no `repeats`.
+        self.testbed.cluster.command(0, &["schedule", "remove", self.name, SCHEDULE]).await?;
         Ok(spent)
     }
 }

@@ -32,6 +32,9 @@ async fn no_file_of_a_route_overtakes_a_failed_one_but_failure_steps_do() -> Res
 async fn the_next_run_waits_until_a_failed_one_is_discarded() -> Result<()> {
     let scene = Scene::with_files(3).await?;
     let server = scene.sender("bank", "in_order", &[]).await?;
+    scene
+        .run("schedule set alice bank --every 1d --paused --step 'select repeats' --step 'send site=bank folder=in'")
+        .await?;
     server.put("box/in/f001", "an earlier file");
     scene.run_to_end("bank").await?;
     let (failed, _) = scene.only_event("dead").await?;
