@@ -280,6 +280,12 @@ fn refuse_outliers(wanted: &[Wanted], searches: &[OutlierSearch], remarks: &mut 
     Ok(())
 }
 
+/// Whether the source reads a summed column in the rows that its conditions choose.
+fn picks_amount(source: &RowSource, wanted: &[Wanted], sources: &[RowSource]) -> bool {
+    let mut sums = wanted.iter().zip(sources).filter(|(wanted, _)| wanted.function == Function::Sum);
+    !source.conditions.is_empty() && sums.any(|(_, summed)| summed.span() == source.span())
+}
+
 /// Names a row of CSV whose amount no value has chosen.
 fn note_omission(rows: &dyn Rows, row: &Row, wanted: &[Wanted], sources: &[RowSource], remarks: &mut RowRemarks) {
     let sums = wanted.iter().zip(sources).filter(|(wanted, _)| wanted.function == Function::Sum);
@@ -310,10 +316,7 @@ pub(crate) fn read(
     let mut length_before = None;
     let may_have_titles = matches!(checks, RowChecks::Totals { may_have_titles: true, .. });
     let is_csv = matches!(checks, RowChecks::Delimiters | RowChecks::Totals { .. });
-    let sums = wanted.iter().zip(sources).filter(|(wanted, _)| wanted.function == Function::Sum);
-    let picks_amount = |source: &RowSource| {
-        !source.conditions.is_empty() && sums.clone().any(|(_, summed)| summed.span() == source.span())
-    };
+    let all_wanted = wanted;
     while has_row {
         has_row = rows.next(&mut next)?;
         let mut role = RowRole::Entry;
@@ -336,7 +339,7 @@ pub(crate) fn read(
         for (index, (((wanted, source), tally), search)) in values.enumerate() {
             let failed = |problem| ReadError::Value { name: wanted.name.clone(), position: row.position, problem };
             let is_taken = source.takes(rows, &row, is_first, !has_row, wanted).map_err(failed)?;
-            is_chosen |= is_taken && (wanted.function == Function::Sum || picks_amount(source));
+            is_chosen |= is_taken && (wanted.function == Function::Sum || picks_amount(source, all_wanted, sources));
             let is_checked = wanted.is_total() && !wanted.takes_all_rows;
             let check = LineCheck { rows: &*rows, row: &row, wanted, source, has_usual_length };
             if let Some(lengths) = record_lengths.as_deref().filter(|_| is_checked) {
