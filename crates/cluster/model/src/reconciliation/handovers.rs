@@ -70,15 +70,17 @@ impl<'a> DeliveringStep<'a> {
         if parts.is_empty() {
             return Vec::new();
         }
-        // A second name for the same contents is a copy, and not a part.
-        let mut counted = BTreeSet::new();
-        for one in self.files.iter() {
-            if let Some(count) = parts.get_mut(&one.file.transfer)
-                && counted.insert((one.file.transfer, one.file.blob))
-            {
-                *count += 1;
+        let mut first_contents = BTreeMap::new();
+        let mut divided = BTreeSet::new();
+        for WorkFile { file, .. } in self.files.iter() {
+            let Some(count) = parts.get_mut(&file.transfer) else { continue };
+            *count += 1;
+            if *first_contents.entry(file.transfer).or_insert(file.blob) != file.blob {
+                divided.insert(file.transfer);
             }
         }
+        // Further names for a file's only contents are copies, and not parts.
+        parts.retain(|file, _| divided.contains(file));
         let named = Addressee::all_of(state, &event.account, step);
         let mut facts = Vec::new();
         let mut split = BTreeSet::new();

@@ -28,7 +28,12 @@ impl<'a> FileLedger<'a> {
         let work = Some((handover.run, handover.id.step));
         let plan = self.plans.iter().rfind(|plan| plan.run == handover.run).copied();
         let known = self.position(|one| one.work == work && *one.destination == handover.destination);
-        let is_second_name = !is_double && self.copies.iter().any(|copy| copy.is_other_name_of(handover));
+        // One step may deliver the file in two archives. A finished delivery has no room for the second.
+        let is_finished =
+            |index: usize| self.obligations[index].is_delivered() && !self.obligations[index].is_repetition;
+        let is_second_form = handover.twin.is_some() && !handover.may_be_known && known.is_some_and(is_finished);
+        let is_second_name =
+            !is_double && (is_second_form || self.copies.iter().any(|copy| copy.is_other_name_of(handover)));
         let is_usable = |index: &usize| {
             let one = &self.obligations[*index];
             (one.is_open() && (!is_double || handover.is_fallback))

@@ -74,9 +74,13 @@ impl Bank {
         index.get(&names(&self.state, "a")).clone()
     }
 
+    fn names_at(&self, indexes: &[Index]) -> Vec<String> {
+        indexes.iter().map(|index| self.name_at(*index)).collect()
+    }
+
     /// Starts a run of the step, and returns it with the forms of its files.
-    fn select(&mut self, step: Step, indexes: &[Index]) -> (EventId, Vec<Form>) {
-        let chosen: BTreeSet<_> = indexes.iter().map(|index| path(&self.name_at(*index))).collect();
+    fn select(&mut self, step: Step, files: &[String]) -> (EventId, Vec<Form>) {
+        let chosen: BTreeSet<_> = files.iter().map(|file| path(file)).collect();
         let files: Vec<_> =
             chosen.into_iter().map(|one| (one.clone(), self.state.file(&name("a"), &one).unwrap().blob)).collect();
         let forms = files.iter().map(|(_, blob)| self.forms[blob].clone()).collect();
@@ -109,8 +113,8 @@ impl Bank {
         ended(&mut self.state, id, WorkEnd::Done);
     }
 
-    fn send(&mut self, indexes: &[Index], site: usize) {
-        let (id, forms) = self.select(step(ActionKind::Send, &format!(r#""site":"{}""#, SITES[site])), indexes);
+    fn send(&mut self, files: &[String], site: usize) {
+        let (id, forms) = self.select(step(ActionKind::Send, &format!(r#""site":"{}""#, SITES[site])), files);
         let mut repeats = false;
         for form in &forms {
             for payment in form.payments() {
@@ -137,6 +141,15 @@ impl Bank {
         ended(&mut self.state, id, WorkEnd::Done);
     }
 
+    fn unpack(&mut self, files: &[String], new_name: &str) {
+        let (id, forms) = self.select(action(ActionKind::Decompress), files);
+        let entries = |form: &Form| match form {
+            Form::Archive(entries) => entries.clone(),
+            Form::Payment(_) => vec![(new_name.to_owned(), form.clone())],
+        };
+        self.write(id, forms.len(), forms.iter().map(entries).collect());
+    }
+
     fn play(&mut self, work: &Work) {
         let new_name = format!("file{}", self.next_number());
         match work {
@@ -148,25 +161,18 @@ impl Bank {
                 let rename = relocate("a", &self.name_at(*index), &new_name);
                 apply(&mut self.state, [rename]);
             }
-            Work::Unpack(indexes) => {
-                let (id, forms) = self.select(action(ActionKind::Decompress), indexes);
-                let entries = |form: &Form| match form {
-                    Form::Archive(entries) => entries.clone(),
-                    Form::Payment(_) => vec![(new_name.clone(), form.clone())],
-                };
-                self.write(id, forms.len(), forms.iter().map(entries).collect());
-            }
+            Work::Unpack(indexes) => self.unpack(&self.names_at(indexes), &new_name),
             Work::Convert(indexes) => {
-                let (id, forms) = self.select(action(ActionKind::Convert), indexes);
+                let (id, forms) = self.select(action(ActionKind::Convert), &self.names_at(indexes));
                 self.write(id, forms.len(), forms.into_iter().map(|form| vec![(new_name.clone(), form)]).collect());
             }
             Work::Pack(indexes) => {
-                let (id, forms) = self.select(action(ActionKind::Compress), indexes);
+                let (id, forms) = self.select(action(ActionKind::Compress), &self.names_at(indexes));
                 let inputs = forms.len();
                 let entries = (0..).zip(forms).map(|(number, form)| (format!("entry{number}"), form));
                 self.write(id, inputs, vec![vec![(new_name, Form::Archive(entries.collect()))]]);
             }
-            Work::Send(indexes, site) => self.send(indexes, *site),
+            Work::Send(indexes, site) => self.send(&self.names_at(indexes), *site),
         }
     }
 }
@@ -198,6 +204,17 @@ proptest! {
         prop_assert!(day.has_repetitions() || !bank.has_paid_twice, "{day:?}");
         prop_assert!(!day.has_repetitions() || bank.has_paid_twice || bank.has_packed, "{day:?}");
         reloaded(&bank.state);
+    }
+}
+
+#[test]
+fn a_copy_of_a_part_is_a_repetition_at_any_position_of_its_step() {
+    for copy in ["a2", "z"] {
+        let mut bank = Bank::new();
+        bank.unpack(&["all.zip".to_owned()], "");
+        apply(&mut bank.state, [copy_in("a", "a", copy)]);
+        bank.send(&["a", "b", copy].map(str::to_owned), 0);
+        assert!(report(&bank.state).has_repetitions(), "{copy}");
     }
 }
 
