@@ -110,7 +110,12 @@ pub(crate) fn adopt_imports(state: &mut State) -> bool {
 
 /// Whether the guard must wait, because the upgrade has not yet read all imported files.
 pub fn awaits_imports(state: &State, check: &GuardCheck) -> bool {
-    check.compares_contents && !state.guards.unread_imports.is_empty()
+    compares_imports(state, check) && !state.guards.unread_imports.is_empty()
+}
+
+/// An import has no id, but a file with its contents has the same one.
+fn compares_imports(state: &State, check: &GuardCheck) -> bool {
+    check.compares_contents || (state.parameters.asks_when_in_doubt() && check.files.iter().any(|one| one.id.is_some()))
 }
 
 fn uses_memory(state: &State, account: &AccountName, memory: &str) -> bool {
@@ -190,11 +195,8 @@ fn opens_files(step: &Step) -> bool {
 impl Judgement<'_> {
     pub(super) fn find_import(&mut self, index: usize) {
         let file = &self.files[index].file;
-        // An import has no id, but a file with its contents has the same one.
-        let compares_ids =
-            self.state.parameters.asks_when_in_doubt() && self.check.files.iter().any(|one| one.id.is_some());
         // A schedule that asks for imported files must not find them to be their own duplicates.
-        if !(self.check.compares_contents || compares_ids) || file.transfer.is_imported() {
+        if !compares_imports(self.state, self.check) || file.transfer.is_imported() {
             return;
         }
         let own = (file.length > 0).then_some(file.sha256);
