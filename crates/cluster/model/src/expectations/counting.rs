@@ -97,7 +97,9 @@ pub(crate) fn count_expected_deliveries(state: &mut State, event: &EventRecord, 
         Some(files) => files.get(position as usize).map(|one| &one.file),
         None => event.file().filter(|_| position == 0),
     };
-    let counted = positions.map_while(file_at).map(|file| CountedFile {
+    let finished = positions.map_while(|position| Some((position, file_at(position)?)));
+    let finished = finished.filter(|(position, _)| !crate::runs::awaits_other_site(state, event, *position));
+    let counted = finished.map(|(_, file)| CountedFile {
         kind: ExpectationKind::Deliver,
         path: file.path.clone(),
         length: file.length,

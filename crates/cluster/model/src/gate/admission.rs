@@ -235,6 +235,15 @@ fn hold_request(passage: &Passage<'_>, ruling: &Ruling) -> HoldRequest {
     HoldRequest { reason, earlier, repeats_step: true }
 }
 
+/// A file that an earlier run has delivered here meets its deadline now, if this run has just brought it to the other sites.
+fn count_if_last_site(state: &mut State, event: &EventRecord, position: u32) {
+    let is_of_run =
+        |file: &crate::TransferId| state.gate.records_of(*file).any(|(_, record)| record.run == event.run_id());
+    if runs::needs_all_sites(state, event) && transfers::carried_at(state, event, position).iter().any(is_of_run) {
+        crate::expectations::count_expected_deliveries(state, event, position..position + 1);
+    }
+}
+
 fn stop(state: &mut State, event: &EventRecord, step: u32, ruling: Ruling, request: &HoldRequest) -> Outcome {
     state.queue.continue_at_step(event.id, step);
     if let Some(reason) = ruling.end {
@@ -248,6 +257,9 @@ fn stop(state: &mut State, event: &EventRecord, step: u32, ruling: Ruling, reque
     } else if !ruling.left_out.is_empty() {
         state.runs.finish_without_delivery(event.id, step, ruling.left_out.keys().copied());
         for (position, reason) in ruling.left_out {
+            if matches!(reason, super::flights::LeftOut::Delivered(_)) {
+                count_if_last_site(state, event, position);
+            }
             leave_out(state, event, FlightKey { event: event.id, step, position }, reason);
         }
     } else if ruling.wait.is_some() {

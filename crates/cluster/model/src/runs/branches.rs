@@ -126,6 +126,30 @@ pub fn is_side_delivery(state: &State, event: &EventRecord) -> bool {
     event.delivery().and_then(is_beside_main).unwrap_or(false)
 }
 
+/// The deliveries of the event's step, if no main destination among them decides the file's deadline.
+fn equal_branches<'a>(state: &'a State, event: &EventRecord) -> Option<&'a Branches> {
+    let run = state.queue.events().get(&event.delivery()?.run?)?;
+    let branches = state.runs.current_branches(run).filter(|_| state.parameters.asks_when_in_doubt())?;
+    run.route.steps.get(branches.step as usize)?.main_destination().is_none().then_some(branches)
+}
+
+/// Whether the event delivers to one of several sites, and the last of them meets the file's deadline.
+pub(crate) fn needs_all_sites(state: &State, event: &EventRecord) -> bool {
+    equal_branches(state, event).is_some() && event.delivery().is_some_and(|origin| !origin.destination.is_account)
+}
+
+/// Whether another such site still lacks the file at `position`.
+pub(crate) fn awaits_other_site(state: &State, event: &EventRecord, position: u32) -> bool {
+    let Some(branches) = equal_branches(state, event) else { return false };
+    branches.started.iter().any(|other| {
+        other.event != event.id
+            && !other.destination.is_account
+            && other.end != Some(EventEnd::Completed)
+            && state.runs.step_progress(other.event, branches.step).done <= position
+            && state.runs.deliveries(other.event, branches.step).state_of(position) != super::DeliveryState::Delivered
+    })
+}
+
 /// Starts the deliveries that the step has not started yet. A run with very many files needs several commands for that.
 pub(super) fn start_deliveries(state: &mut State, run: &EventRecord, step: u32) -> Result<(), Rejection> {
     let destinations = run.route.steps.get(step as usize).map(Step::destinations).unwrap_or_default();

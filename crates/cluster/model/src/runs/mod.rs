@@ -73,6 +73,7 @@ pub use branches::{BranchProgress, is_side_delivery};
 pub(crate) use branches::{
     Branches, await_deliveries, await_failed_deliveries, drop_held_fallback, note_dead_letter, note_end_of_delivery,
 };
+pub(crate) use branches::{awaits_other_site, needs_all_sites};
 pub(crate) use changes::{begin_failure_branch, end_failure_branch, reserve};
 pub use command::{ChangeRun, PublishFile, RunCommand};
 pub use conditions::skips_every_delivery;

@@ -366,6 +366,21 @@ fn only_the_main_destination_meets_a_deadline() {
 }
 
 #[test]
+fn without_a_main_destination_the_last_site_meets_a_deadline() {
+    for (when_in_doubt, after_first) in [("ask", (Waiting, 0)), ("deliver", (Met, 1))] {
+        let mut state = cluster(vec![crate::destinations::send_to_two()]);
+        set_when_in_doubt(&mut state, when_in_doubt);
+        apply(&mut state, [put("a", ExpectedFiles { kind: ExpectationKind::Deliver, count: 1, ..Default::default() })]);
+        let run = arrives(&mut state, "pay", 1);
+        let [one, two] = crate::destinations::start(&mut state, run)[..] else { panic!() };
+        crate::destinations::deliver(&mut state, two);
+        assert_eq!(shown(&mut state, "a"), after_first);
+        crate::destinations::deliver(&mut state, one);
+        assert_eq!(shown(&mut state, "a"), (Met, 1));
+    }
+}
+
+#[test]
 fn a_file_from_the_time_of_a_doubt_counts_for_the_deadline_of_its_true_date() {
     let mut state = expecting(csv(1));
     apply(&mut state, [Command::SetClockDoubt { doubt: Some(ClockDoubt::Behind), now_ms: CREATED_MS }]);
