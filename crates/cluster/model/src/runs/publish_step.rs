@@ -1,8 +1,8 @@
 //! Applies `PublishFile`, which puts the event's own file into an account.
 
+use super::publishing::{is_newer, keeps_newer_files};
 use super::{WorkFile, is_collected};
 use crate::files::{Arrival, Entry, FileRecord, NUMBERED_MAX, Routing, WayIn, free_number};
-use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
 use crate::queue::{EventRecord, FileSubject};
@@ -35,7 +35,7 @@ pub(crate) fn publish_file(state: &mut State, command: &PublishFile) -> Result<O
     let is_to_stay = |there: &FileRecord| there.blob == blob || came_after(state, row, file, there);
     let place = if keeps_both {
         // If the event is already past this step, an earlier attempt has published the file, and the receiver may have removed it.
-        step.map(|_| name_to_publish(state, target_account, target_path, transfer)).transpose()?.flatten()
+        step.map(|_| name_to_publish(state, row, file, target_account, target_path)).transpose()?.flatten()
     } else {
         let is_there = state.file(target_account, target_path).is_some_and(is_to_stay);
         (!is_there && !was_published_after(state, row, file, is_this)).then(|| target_path.clone())
@@ -97,15 +97,17 @@ fn place_published(state: &mut State, run: &EventRecord, file: &FileSubject, com
 /// there.
 fn name_to_publish(
     state: &State,
+    event: &EventRecord,
+    file: &FileSubject,
     account: &AccountName,
     wanted: &FilePath,
-    transfer: TransferId,
 ) -> Result<Option<FilePath>, Rejection> {
     for number in 1..=NUMBERED_MAX {
         let path = if number == 1 { wanted.clone() } else { wanted.numbered(number) };
         match crate::files::occupant(state, account, path.as_str()) {
-            Some(Entry::File(there)) if there.transfer == transfer => return Ok(None),
+            Some(Entry::File(there)) if there.transfer == file.transfer => return Ok(None),
             Some(Entry::File(there)) if !is_collected(state, account, there) => {}
+            Some(Entry::File(there)) if keeps_newer_files(state) && is_newer(state, event, file, there) => {}
             Some(Entry::Folder(_)) if number > 1 => {}
             _ => return Ok(Some(path)),
         }

@@ -121,7 +121,12 @@ fn publish_one(
     }
     let replaces = *replaces && !crate::recovery::has_estimated_number(state, event, source.file.transfer, path);
     let may_replace = state.file(account, path).is_some_and(|there| {
-        is_collected(state, account, there) || (replaces && !is_newer(state, event, &source.file, there))
+        let is_spent = is_collected(state, account, there);
+        if is_newer(state, event, &source.file, there) {
+            is_spent && !keeps_newer_files(state)
+        } else {
+            is_spent || replaces
+        }
     });
     let mut one = WorkFile { account: account.clone(), file: FileSubject { path: path.clone(), ..source.file } };
     // The properties are the sender's own notes, and could choose the receiver's route.
@@ -163,8 +168,13 @@ pub(crate) fn is_collected(state: &State, account: &AccountName, file: &FileReco
     file.fetched_ms.is_some() && (state.logins_of(account).nth(1).is_none() || !crate::legacy::has_gate(state))
 }
 
+/// Whether a later version keeps its name even after its download, because its receiver may fetch that name again.
+pub(super) fn keeps_newer_files(state: &State) -> bool {
+    state.formats().has(crate::Feature::BalancedDays)
+}
+
 /// Whether the sender got the file at the target after this one. A run that was overtaken does not replace it.
-fn is_newer(state: &State, event: &EventRecord, file: &FileSubject, there: &FileRecord) -> bool {
+pub(super) fn is_newer(state: &State, event: &EventRecord, file: &FileSubject, there: &FileRecord) -> bool {
     let transfer = state.transfer(there.transfer).and_then(Transfer::published_from).unwrap_or(there.transfer);
     came_after(state, event, file, &FileRecord { transfer, ..there.clone() })
 }
