@@ -1,9 +1,11 @@
 //! Follows a file through the accounts to which runs have given it, so that the reconciliation agrees with the answers.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::facts::{has_no_prospect, is_awaited};
-use super::watch::{FileOutcome, OutcomeWatch, watches_of};
+use super::watch::{FileOutcome, OutcomeWatch, WatchTerm, watches_of};
 use crate::ids::{EventId, TransferId};
 use crate::names::AccountName;
 use crate::queue::{EventRecord, FileSubject};
@@ -12,8 +14,12 @@ use crate::runs::WorkFile;
 use crate::state::State;
 use crate::transfers;
 
-/// Each handover takes two of the facts for which a transfer's row has room.
-const HANDOVERS_MAX: usize = 200;
+/// Each handover takes two of the facts for which a transfer's row has room, so the further successors of a run share one.
+const SINGLE_SUCCESSORS_MAX: usize = 200;
+/// The successor of such a shared handover. It only keeps the file open; a successor that is not delivered gets one of its own.
+const FURTHER_SUCCESSORS: TransferId = TransferId(0);
+/// The transfer's row is full by then, which is a gap in its reconciliation.
+pub(crate) const HANDOVERS_MAX: usize = 1024;
 
 /// The work on a file in the account to which a run has given it. A fact stores the fields by position.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -133,11 +139,12 @@ impl State {
             let Some(mut row) = known.or_else(|| new_watch(self, run, given, file).filter(|_| is_payment)) else {
                 continue;
             };
+            let is_shared = successor.is_some() && row.succession.handovers.len() >= SINGLE_SUCCESSORS_MAX;
             let work = OnwardWork {
                 run: run.run_id(),
                 giver: run.account.clone(),
-                receiver: receiver.clone(),
-                successor,
+                receiver: if is_shared { &run.account } else { receiver }.clone(),
+                successor: if is_shared { Some(FURTHER_SUCCESSORS) } else { successor },
                 news: OnwardNews::Open,
             };
             let handovers = &row.succession.handovers;
@@ -228,6 +235,13 @@ fn with_result(known: OnwardNews, result: OnwardNews) -> OnwardNews {
     if is_loss(known) && is_loss(result) { known } else { result }
 }
 
+/// Whether the run may make further successors, or the file has an open one without a handover of its own.
+fn has_further_open_successor(state: &State, row: &OutcomeWatch, shared: &OnwardWork) -> bool {
+    let listed: BTreeSet<_> = row.succession.handovers.iter().filter_map(|work| work.successor).collect();
+    let mut open = state.runs.watches.with(WatchTerm::OpenSuccessor(row.file.transfer));
+    row.work.runs.contains_key(&shared.run) || open.any(|(_, one)| !listed.contains(&one.file.transfer))
+}
+
 /// Brings the news of the row's handovers up to date. A successor with a row of its own reports by itself.
 pub(super) fn follow_receivers(state: &mut State, row: &mut OutcomeWatch) {
     for index in (0..row.succession.handovers.len()).rev() {
@@ -235,6 +249,8 @@ pub(super) fn follow_receivers(state: &mut State, row: &mut OutcomeWatch) {
         let beyond = row.news_beyond(&work.receiver, index + 1);
         let news = match work.successor {
             _ if work.news == OnwardNews::Delivered => continue,
+            Some(FURTHER_SUCCESSORS) if has_further_open_successor(state, row, work) => continue,
+            Some(FURTHER_SUCCESSORS) => OnwardNews::Delivered,
             None if is_open_in(state, row, &work.receiver) => {
                 // An earlier run may only have made a backup.
                 let receiver = work.receiver.clone();
@@ -271,7 +287,10 @@ pub(super) fn note_news_of_successor(
     end: Option<FileOutcome>,
 ) {
     let own = successor.file.transfer;
-    let Some(index) = sender.succession.handovers.iter().position(|work| work.successor == Some(own)) else { return };
+    let handovers = &sender.succession.handovers;
+    let is_shared = |work: &OnwardWork| work.successor == Some(FURTHER_SUCCESSORS);
+    let single = handovers.iter().position(|work| work.successor == Some(own));
+    let Some(index) = single.or_else(|| handovers.iter().rposition(is_shared)) else { return };
     let news = match end {
         Some(FileOutcome::Accepted) => OnwardNews::Delivered,
         _ if state.is_owed(own) || (end.is_none() && !has_no_prospect(state, successor)) => OnwardNews::Open,
@@ -280,6 +299,13 @@ pub(super) fn note_news_of_successor(
             .news_beyond(&successor.account, 0)
             .unwrap_or_else(|| result_in(state, successor, &successor.account)),
     };
-    let known = sender.succession.handovers[index].news;
-    set_news(state, sender, index, with_result(known, news));
+    let known = handovers[index].news;
+    if single.is_some() {
+        set_news(state, sender, index, with_result(known, news));
+    } else if news != known && news != OnwardNews::Delivered && handovers.len() < HANDOVERS_MAX {
+        let work =
+            OnwardWork { receiver: successor.account.clone(), successor: Some(own), news, ..handovers[index].clone() };
+        state.note_onward_work(sender.file.transfer, &work);
+        sender.succession.handovers.push(work);
+    }
 }

@@ -17,6 +17,7 @@ use crate::transfers::{self, MarkChange, Transfer, TransferState, Undelivered};
 /// The latest news of one handover.
 struct Progress<'a> {
     work: &'a OnwardWork,
+    first_ms: u64,
     at_ms: u64,
     /// The time at which the work has continued after an end.
     reopened_ms: Option<u64>,
@@ -32,7 +33,8 @@ fn progress_before(facts: &[Fact], until_ms: u64) -> impl Iterator<Item = Progre
                     OnwardNews::Open => former.reopened_ms,
                     _ => Some(fact.at_ms),
                 });
-                latest.insert(key, Progress { work, at_ms: fact.at_ms, reopened_ms });
+                let first_ms = latest.get(&key).map_or(fact.at_ms, |former| former.first_ms);
+                latest.insert(key, Progress { work, first_ms, at_ms: fact.at_ms, reopened_ms });
             }
             FactKind::Truncated { .. } => latest.retain(|_, one| one.work.news != OnwardNews::Open),
             _ => {}
@@ -82,6 +84,19 @@ impl FileLedger<'_> {
                 one.defer_to(&parts);
             }
         }
+
+        // A row records only the first receivers of a large step. The others count together, if any is open or undelivered.
+        let is_unrecorded = |part: &&Progress<'_>| {
+            part.work.successor.is_some() && !self.obligations.iter().any(|one| one.is_handover(part.work))
+        };
+        let others: Vec<_> = all.iter().filter(is_unrecorded).collect();
+        let Some(opened_ms) = others.iter().map(|part| part.first_ms).min() else { return };
+        let mut rest = Obligation::new(&Addressee::Undecided, Some(opened_ms));
+        rest.defer_to(&others);
+        if let Some((_, discharge @ Discharge::Delivered)) = &mut rest.end {
+            *discharge = Discharge::Ended(ClosureKind::Void, "");
+        }
+        self.obligations.push(rest);
     }
 }
 

@@ -219,3 +219,41 @@ fn a_sender_learns_of_a_loss_although_one_receiver_keeps_selecting_the_file() {
     passes(&mut state, 61_000);
     assert_eq!(answered(&mut state), [Failed]);
 }
+
+#[test]
+fn the_report_of_a_sender_follows_each_of_many_files_that_its_receiver_gets() {
+    const PARTS: u32 = 203;
+    let mut state = cluster(vec![Step::CHECKSUM]);
+    set_when_in_doubt(&mut state, "ask");
+    let steps = [ActionKind::Guard, ActionKind::Decompress, ActionKind::Publish].map(action).into();
+    let receiving = route("b", "file.received", vec![action(ActionKind::Hold), send()]);
+    apply(&mut state, [route("a", "file.received", steps), receiving]);
+    let id = arrives(&mut state, "all.zip", 1);
+    guard(&mut state, id);
+    for number in 0..PARTS {
+        propose(&mut state, id, result(&format!("{number}"), u128::from(number) + 2));
+    }
+    change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    let incarnation = state.partners.accounts().get(&name("b")).unwrap().incarnation();
+    for position in 0..PARTS {
+        let path = path(&format!("{position}"));
+        let file = PublishedFile { position, account: name("b"), incarnation, path, replaces: false };
+        propose(&mut state, id, RunChange::Publish { files: vec![file], starts_route: true });
+    }
+    ended(&mut state, id, WorkEnd::Done);
+    for _ in 1..PARTS {
+        let run = claimed(&mut state, 1, 1)[0];
+        ended(&mut state, run, WorkEnd::Done);
+    }
+
+    let last = claimed(&mut state, 1, 1)[0];
+    assert!(report(&state).has_open());
+    let mut accepted = state.clone();
+    ended(&mut accepted, last, WorkEnd::Done);
+    assert!(!report(&accepted).has_open() && report(&accepted).exceptions.is_empty());
+
+    holds(&mut state, last, "large");
+    apply(&mut state, [reject(last, 1)]);
+    assert!(!report(&state).has_open() && report(&state).balances());
+    assert_eq!(report(&state).exceptions[0].kind.name(), "rejected");
+}
