@@ -32,6 +32,7 @@ pub enum Hazard {
     SecondFetch,
     SharedMarker,
     UnlimitedReceivers,
+    IdleRoute,
 }
 
 /// `state` must have the route.
@@ -52,6 +53,7 @@ pub fn route_hazards(state: &State, steps: &[Step], users: RouteUsers<'_>) -> Ve
         (Hazard::OverwritingOldServer, overwriting_old_server(steps)),
         (Hazard::ReadableReport, of_kind("reconcile", crate::exposure::readable_report(state, steps, &partners))),
         (Hazard::UnlimitedReceivers, crate::receivers::unlimited_receivers(steps).next()),
+        (Hazard::IdleRoute, crate::idle_routes::idle_route(state, steps)),
     ];
     let found = found.into_iter().chain(rivalries).filter_map(|(hazard, error)| Some((hazard, error?)));
     crate::guarding::guard_hazards(steps).chain(found).collect()

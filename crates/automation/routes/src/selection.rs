@@ -61,7 +61,7 @@ impl<'a> Collector<'a> {
         top: &str,
         recursive: bool,
         reserved: &BTreeSet<(FilePath, BlobId)>,
-        mut is_wanted: impl FnMut(&str, &FileRecord) -> bool,
+        mut is_wanted: impl FnMut(&str, &str, &FileRecord) -> bool,
     ) {
         let owner = state.owner_of(account, top);
         let mut path = if top.is_empty() { String::new() } else { format!("{top}/") };
@@ -77,7 +77,9 @@ impl<'a> Collector<'a> {
             path += name;
             match entry {
                 Entry::File(file) => {
-                    if !state.contents.is_held(file.blob) && is_wanted(name.rsplit('/').next().unwrap_or(name), file) {
+                    if !state.contents.is_held(file.blob)
+                        && is_wanted(&path, name.rsplit('/').next().unwrap_or(name), file)
+                    {
                         self.offer(&path, file, reserved);
                     }
                 }
@@ -141,6 +143,13 @@ fn passes_unscanned(steps: &[Step]) -> bool {
     false
 }
 
+/// Whether the steps are those of a retention rule.
+pub(crate) fn only_deletes(steps: &[Step]) -> bool {
+    let normal = || steps.iter().take_while(|step| **step != Step::OnFailure).map(Step::kind);
+    normal().any(|kind| kind == "delete")
+        && normal().all(|kind| matches!(kind, "schedule" | "select" | "when" | "delete" | "log" | "notify"))
+}
+
 /// Skips incomplete files and files that another run is still processing. If one of the route's `steps` passes files on, it also skips
 /// imported ones, which the old server has delivered. May walk all of the account's files.
 pub fn selected(
@@ -176,28 +185,45 @@ pub fn selected(
     let condition = if lacks_scan { " only if a `scan` step comes before the delivery" } else { "" };
     let mut imported = 0_u64;
     let mut withheld = 0_u64;
+    let mut waiting = 0_u64;
+    let spares_waiting = step.older_than.is_some() && only_deletes(steps) && state.parameters.asks_when_in_doubt();
     let mut collector = Collector::default();
-    collector.walk(state, account, &folder, step.recursive, &runs::reserved_files(state, account), |name, row| {
-        let sent_as = || files::name_before_numbering(state, row.transfer, name);
-        let matches = (matches_any(&names, name) || sent_as().is_some_and(|sent| matches_any(&names, &sent)))
-            && (!temporary.contain(name) || takes_temporary(name))
-            && arrived_until_ms.is_none_or(|until| row.arrived_ms <= until)
-            && fetched_until_ms.is_none_or(|until| row.fetched_ms.is_some_and(|fetched| fetched <= until))
-            && !is_unfinished(row.blob);
-        if matches && flotilla_model::holds::contains_withheld(state, row, route) {
-            withheld += 1;
-            return false;
-        }
-        let is_old = matches && row.is_imported() && !takes_imported;
-        imported += u64::from(is_old);
-        matches && !is_old
-    });
+    collector.walk(
+        state,
+        account,
+        &folder,
+        step.recursive,
+        &runs::reserved_files(state, account),
+        |path, name, row| {
+            let sent_as = || files::name_before_numbering(state, row.transfer, name);
+            let matches = (matches_any(&names, name) || sent_as().is_some_and(|sent| matches_any(&names, &sent)))
+                && (!temporary.contain(name) || takes_temporary(name))
+                && arrived_until_ms.is_none_or(|until| row.arrived_ms <= until)
+                && fetched_until_ms.is_none_or(|until| row.fetched_ms.is_some_and(|fetched| fetched <= until))
+                && !is_unfinished(row.blob);
+            if matches && flotilla_model::holds::contains_withheld(state, row, route) {
+                withheld += 1;
+                return false;
+            }
+            if matches
+                && spares_waiting
+                && FilePath::parse(path).is_ok_and(|path| state.awaits_delivery_at(account, &path, row))
+            {
+                waiting += 1;
+                return false;
+            }
+            let is_old = matches && row.is_imported() && !takes_imported;
+            imported += u64::from(is_old);
+            matches && !is_old
+        },
+    );
     let mut selection = collector.into_selection(account);
     let remarks = [
         selection.left_out.take(),
         (imported > 0).then(|| format!("imported files left out: {imported}; `imported=true` takes them{condition}")),
         (selection.remaining > 0).then(|| format!("files that do not fit into this run: {}", selection.remaining)),
         (withheld > 0).then(|| format!("held, rejected or unchecked files left out: {withheld}")),
+        (waiting > 0).then(|| format!("files left out because they await their delivery: {waiting}")),
     ];
     selection.left_out = remarks.into_iter().flatten().reduce(|all, next| format!("{all}; {next}"));
     Ok(selection)
@@ -251,7 +277,7 @@ pub fn awaited(
     let mut collector = Collector::default();
     let temporary = files::temporary_names(state);
     for (folder, patterns) in &folders {
-        collector.walk(state, account, folder, false, &BTreeSet::new(), |name, row| {
+        collector.walk(state, account, folder, false, &BTreeSet::new(), |_, name, row| {
             let mut is_wanted = false;
             // A file whose path is too long cannot be processed, so it satisfies no pattern.
             let is_usable = folder.len() + name.len() < FilePath::MAX_LENGTH;

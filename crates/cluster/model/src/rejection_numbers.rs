@@ -141,6 +141,7 @@ numbered! {
         TimeTooLate = 117,
         NameNotAccepted = 159,
         SharedAgain = 188,
+        TooManyWaitingFiles = 191,
     }
     Uploads(UploadRejection) {
         NoSuchUpload = 76,
@@ -191,6 +192,7 @@ numbered! {
         WouldDeliverAgain = 127,
         PublishLoop = 154,
         TooManyPublications = 155,
+        AlreadyDelivered = 192,
     }
     Integrations(IntegrationRejection) {
         NoSuchIntegration = 102,

@@ -37,7 +37,9 @@ impl From<Rejection> for Problem {
         }
         let code: &'static Code = match &rejection {
             Rejection::Files(NoSuchFile { .. } | NoSuchFolder { .. }) => &codes::NOT_FOUND,
-            Rejection::Files(FolderShared { .. } | flotilla_model::SharedAgain { .. }) => &codes::NO_RIGHT,
+            Rejection::Files(
+                FolderShared { .. } | flotilla_model::SharedAgain { .. } | flotilla_model::TooManyWaitingFiles { .. },
+            ) => &codes::NO_RIGHT,
             Rejection::Routes(NotRouted { .. }) | Rejection::Files(flotilla_model::NameNotAccepted { .. }) => {
                 &codes::NOT_ROUTED
             }

@@ -47,17 +47,28 @@ pub(crate) fn undelivered_files(state: &State, node: NodeId, now_ms: u64) -> Vec
         let remedy = "run 'flotilla transfer list --state awaits-run', and have the partner send the trigger or delete the files";
         findings.push(warning(node, CHECK, detail, Some(remedy)));
     }
-    let crowded: Vec<_> =
-        transfers::accounts_with_too_many_waiting_files(state).take(NAMED_MAX).map(|name| name.as_str()).collect();
-    if !crowded.is_empty() {
-        let detail = format!(
-            "too many files wait, such as those of {}: further ones are no longer counted as waiting once they leave the transfer log",
-            crowded.join(", ")
-        );
-        findings.push(warning(node, CHECK, detail, Some("have the waiting files renamed or deleted")));
+    let stranded = state.transfers.possibly_waiting().rev().filter(|row| state.has_lost_schedule(row));
+    let stranded: Vec<_> = stranded.collect();
+    if !stranded.is_empty() {
+        let detail = format!("waiting for a schedule or route that has been changed or removed: {}", named(&stranded));
+        let remedy = "run 'flotilla transfer list --state awaits-run', then restore the schedule, or resubmit or delete the files";
+        findings.push(warning(node, CHECK, detail, Some(remedy)));
     }
+    findings.extend(crowded_accounts(state, node));
     findings.extend(suspended_links(state, node));
     findings
+}
+
+fn crowded_accounts(state: &State, node: NodeId) -> Option<Finding> {
+    let crowded: Vec<_> =
+        transfers::accounts_with_too_many_waiting_files(state).take(NAMED_MAX).map(|name| name.as_str()).collect();
+    let omitted: usize = transfers::omitted_waiting_files(state).map(|(_, count)| count).sum();
+    let detail = format!(
+        "too many files wait, such as those of {}; waiting files that the lists and their counts leave out: {omitted}",
+        crowded.join(", ")
+    );
+    let remedy = "look into the folders of these accounts, and have the waiting files renamed or deleted";
+    (!crowded.is_empty()).then(|| warning(node, CHECK, detail, Some(remedy)))
 }
 
 fn suspended_links(state: &State, node: NodeId) -> Option<Finding> {

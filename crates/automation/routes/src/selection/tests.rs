@@ -1,12 +1,14 @@
-//! Selection in a state with the 0.8 formats, where a move can create paths of any length.
+//! Selection, mostly in a state with the 0.8 formats, where a move can create paths of any length.
 
 use flotilla_model::{
-    AdmitMember, Authority, Command, CreateCluster, FileStored, MemberRole, MoveEntry, NodeId, Password, Protocol,
-    PutAccount, PutCondition, Replaces, Sha256, parameter_names,
+    AdmitMember, Authority, Command, CreateCluster, FileStored, KindPattern, MemberRole, MoveEntry, NodeId,
+    ParameterChange, Password, Protocol, PutAccount, PutCondition, PutKindRoute, Release, Replaces, Sha256,
+    parameter_names,
 };
 use serde_json::json;
 
 use super::*;
+use crate::afterwards::tests::steps;
 use crate::{StepChange, settings_of_kind};
 
 fn ann() -> AccountName {
@@ -33,6 +35,11 @@ fn with_files(paths: impl IntoIterator<Item = String>) -> State {
     state.apply(&Command::Members(AdmitMember(member))).unwrap();
     let account = PutAccount { password: Some(Password::Hash(text())), ..PutAccount::new(ann(), 1) };
     state.apply(&Command::Partners(PutAccount(account))).unwrap();
+    store(&mut state, paths);
+    state
+}
+
+fn store(state: &mut State, paths: impl IntoIterator<Item = String>) {
     for (path, now_ms) in paths.into_iter().zip(1..) {
         let file = FileStored {
             account: ann(),
@@ -43,14 +50,13 @@ fn with_files(paths: impl IntoIterator<Item = String>) -> State {
             holders: vec![NodeId(1)],
             node: NodeId(1),
             protocol: Protocol::Https,
-            remote: text(),
+            remote: "client".to_owned(),
             condition: PutCondition::Any,
             started_ms: now_ms,
             now_ms,
         };
         state.apply(&Command::from(file)).unwrap();
     }
-    state
 }
 
 fn select_all(state: &State) -> Selection {
@@ -158,5 +164,34 @@ fn only_a_scan_between_selection_and_delivery_clears_imported_files() {
         [("select send", true), ("select send scan", true), ("scan select send", true), ("select scan send", false)]
     {
         assert_eq!(passes_unscanned(&route.split(' ').map(step).collect::<Vec<_>>()), expected, "{route}");
+    }
+}
+
+#[test]
+fn a_retention_rule_leaves_the_files_that_await_another_schedule() {
+    let mut state = with_files([]);
+    let upgrade = state.use_formats(Release::newest(), "test", 1);
+    let paying = PutKindRoute {
+        account: ann(),
+        kind: KindPattern::parse("file.scheduled.pay").unwrap(),
+        steps: steps("schedule every=1h paused; select folder=in; send site=bank; delete"),
+        lane: None,
+        priority: None,
+        expected_version: None,
+    };
+    state.apply(&upgrade).unwrap();
+    state.apply(&Command::Routes(paying)).unwrap();
+    store(&mut state, ["in/pay", "old/note"].map(str::to_owned));
+
+    let rule = steps("schedule every=1h; select recursive older_than=3d; delete");
+    let Some(StepChange::Select(step)) = StepChange::of(&rule[1]) else { panic!() };
+    for (when_in_doubt, expected) in [("deliver", &["in/pay", "old/note"][..]), ("ask", &["old/note"])] {
+        let name = parameter_names::WHEN_IN_DOUBT.to_owned();
+        let change =
+            ParameterChange { name, node: None, value: Some(when_in_doubt.to_owned()), expected_version: None };
+        state.apply(&Command::set_parameter(change, String::new(), 1)).unwrap();
+        let selection = selected(&state, &ann(), &step, &rule, &Placeholders::default(), 10 * 86_400_000).unwrap();
+        assert_eq!(paths(&selection), expected);
+        assert_eq!(selection.left_out.is_some(), when_in_doubt == "ask");
     }
 }

@@ -23,11 +23,11 @@ fn closing_words(mail: &ClosingMail, language: Language) -> [String; 2] {
         }
         (Some(AnswerEnd::Corrected), _) => (
             "stopped",
-            "This file was answered as accepted, but a late AS2 receipt has refused it. A route sends a correction. Ask the receiver whether it has the file.",
+            "This file was answered as accepted, but a late AS2 receipt has refused it, or its link has ended unused. A route sends a correction. Ask the receiver whether it has the file.",
         ),
         (Some(AnswerEnd::Disproved), _) => (
             "stopped",
-            "This file was answered as accepted, but a late AS2 receipt has refused it. No route sends a correction: tell the sender.",
+            "This file was answered as accepted, but a late AS2 receipt has refused it, or its link has ended unused. No route sends a correction: tell the sender.",
         ),
         (None, _) if mail.are_stranded => (
             "stopped",

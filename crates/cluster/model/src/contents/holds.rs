@@ -26,6 +26,20 @@ impl Contents {
         self.waiting.insert(row);
     }
 
+    /// Counts the file of a row that leaves the log, if the file `waits` and its row has no room.
+    pub(crate) fn note_departed_row(&mut self, row: &Transfer, waits: bool) {
+        if waits && self.waiting.is_full_for(&row.account) {
+            self.waiting.omit(row);
+        } else {
+            self.waiting.forget_omitted(row.blob);
+        }
+    }
+
+    /// Call this when work on a file without a row begins.
+    pub(crate) fn forget_omitted(&mut self, contents: BlobId) {
+        self.waiting.forget_omitted(contents);
+    }
+
     pub(crate) fn take_waiting_transfer(&mut self, contents: BlobId) -> Option<Transfer> {
         self.waiting.remove(contents)
     }

@@ -123,7 +123,7 @@ impl Contents {
     pub(crate) fn redate(&mut self, by: Correction) {
         let mut waiting = self.waiting.rows().clone();
         waiting.change_all(|row| redate_transfer(row, by));
-        self.waiting = waiting.into();
+        self.waiting.set_rows(waiting);
     }
 }
 

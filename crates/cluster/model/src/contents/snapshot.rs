@@ -5,7 +5,6 @@ use super::{BlobRecord, CarriedContent, EncryptedBlob};
 use crate::ids::BlobId;
 use crate::snapshot::{Part, Reader, SnapshotError, Writer, skip_past, table_part};
 use crate::state::State;
-use crate::transfers::WaitingTransfers;
 
 pub(crate) const CARRIED: Part =
     Part { write: write_carried, ..table_part!(positional, |state| state.contents.carried(), read: read_carried) };
@@ -18,7 +17,10 @@ pub(crate) const ENCRYPTED: Part = Part {
     ..Part::EMPTY
 };
 pub(crate) const WAITING_TRANSFERS: Part = table_part!(positional, |state| state.contents.waiting.rows(), read: |state, reader| {
-    reader.positional().map(|rows| state.contents.waiting = WaitingTransfers::from(rows))
+    reader.positional().map(|rows| state.contents.waiting.set_rows(rows))
+});
+pub(crate) const OMITTED_FILES: Part = table_part!(positional, |state| state.contents.waiting.omitted(), read: |state, reader| {
+    reader.positional().map(|rows| state.contents.waiting.set_omitted(rows))
 });
 pub(crate) const RECOUNTS: Part = Part {
     index: |state| state.contents.uncounted = state.contents.recounts.values().map(Recount::len).sum(),

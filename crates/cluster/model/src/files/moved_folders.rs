@@ -34,7 +34,10 @@ impl Relocation<'_> {
         if is_small(folder) {
             return self.check_each_file(state, folder, state.clock_ms().max(now_ms));
         }
-        crate::gate::check_large_folder_in_share(state, self.account, self.from, self.to)?;
+        crate::gate::check_large_folder_in_share(state, self.account, self.from, self.to, folder)?;
+        if self.way == WayIn::Rename {
+            crate::gate::check_large_folder(state, self.account, self.from, folder)?;
+        }
         if !routes::file_routes(state, self.account).any(|(_, route)| self.brings_files_to(state, route)) {
             return Ok(());
         }

@@ -59,4 +59,9 @@ pub enum FileRejection {
         "/{path} may be or hold a guarded file that was shared or given up, and could be collected twice: leave it as it is, upload it there, or move a large folder in parts"
     )]
     SharedAgain { path: FilePath },
+    #[error(
+        "/{folder} may hold files that await their delivery, and has too many entries to record what becomes of each: \
+         move or delete its files, or smaller folders"
+    )]
+    TooManyWaitingFiles { folder: FilePath },
 }

@@ -5,16 +5,20 @@ use super::parts::{
 };
 use super::verdicts::mark_if_uncollected;
 use super::{awaits_owner, has_entered_share, has_gone_beyond_shares};
-use crate::expectations::ResumedDownloads;
-use crate::files::{FileRecord, Walk, shares_folder};
+use crate::files::{FileRecord, Folder, Walk, shares_folder};
 use crate::formats::Feature;
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
-use crate::outcomes;
+use crate::outcome::Rejection;
 use crate::reconciliation::{is_left_to, uploader_of};
+use crate::routes::wait_for_run;
 use crate::state::State;
 use crate::tracking::{Activity, ActivityKind};
 use crate::transfers::Undelivered;
+use crate::{TooManyWaitingFiles, outcomes};
+
+/// Bounds the search for waiting files in a large folder.
+const SEARCHED_FILES_MAX: usize = 100_000;
 
 fn sender_of(state: &State, file: TransferId) -> Option<&AccountName> {
     uploader_of(state, file).or_else(|| state.gate.standings.get(&file)?.sender.as_ref())
@@ -44,10 +48,10 @@ fn is_ready_for_owner(state: &State, account: &AccountName, path: &FilePath, fil
         && !is_in_run(state, account, file.blob)
 }
 
-fn is_downloaded(state: &State, account: &AccountName, file: &FileRecord) -> bool {
+fn is_downloaded(state: &State, file: &FileRecord) -> bool {
     file.fetched_ms.is_some()
         || matches!(state.gate.fate_of(file.transfer, file.blob), Some(PartFate::Downloaded | PartFate::Taken))
-        || ResumedDownloads::of(state, account).completed_ms(file.transfer, file.sha256).is_some()
+        || state.gate.has_sent_all_pieces(file.transfer, file.sha256)
 }
 
 /// Call this when the file leaves the reach of all runs, for any reason. Returns whether a download has delivered it.
@@ -58,7 +62,7 @@ pub(super) fn settle_by_download(state: &mut State, account: &AccountName, path:
     let at = state.place(account, path.as_str());
     let Ok(path) = FilePath::parse(&at.path) else { return false };
     let owner = at.owner;
-    let is_taken = is_ready_for_owner(state, &owner, &path, file) && is_downloaded(state, &owner, file);
+    let is_taken = is_ready_for_owner(state, &owner, &path, file) && is_downloaded(state, file);
     if is_taken {
         note_taken(state, &owner, file.transfer, file.blob);
     }
@@ -82,8 +86,7 @@ fn completed_by(state: &State, download: &Activity, present: Option<&FileRecord>
     if let Some(contents) = download.fetched {
         return Some((file, contents));
     }
-    let sha256 = recorded?.sha256;
-    ResumedDownloads::of(state, &download.account).completed_ms(file, sha256)?;
+    let sha256 = recorded.map(|one| one.sha256).filter(|sha256| state.gate.has_sent_all_pieces(file, *sha256))?;
     let stored = present.filter(|one| one.transfer == file && one.sha256 == sha256).map(|one| one.blob);
     let whole = state.transfer(file).filter(|_| state.gate.is_in_one_piece(file)).map(|row| row.blob);
     Some((file, stored.or(whole)?))
@@ -100,6 +103,7 @@ pub(crate) fn follow_download(state: &mut State, download: &Activity) {
     {
         return;
     }
+    super::pieces::note_piece(state, download);
     let Ok(path) = FilePath::parse(&download.path) else { return };
     let present = state.file(account, &path).cloned();
     let Some((file, contents)) = completed_by(state, download, present.as_ref()) else { return };
@@ -150,6 +154,31 @@ pub(crate) fn note_filing(state: &mut State, account: &AccountName, from: &FileP
     }
 }
 
+/// Refuses to move or delete a folder in which files wait for its owner, if one command cannot settle each of them.
+pub(crate) fn check_large_folder(
+    state: &State,
+    account: &AccountName,
+    path: &FilePath,
+    folder: &Folder,
+) -> Result<(), Rejection> {
+    if state.share_around(account, path).is_none() || !state.formats().has(Feature::BalancedDays) {
+        return Ok(());
+    }
+    let at = state.place(account, path.as_str());
+    let mut files = Walk::of(folder).files().map(|(rest, file)| (format!("{}/{rest}", at.path), file));
+    let has_waiting_file = files.by_ref().take(SEARCHED_FILES_MAX).any(|(path, file)| {
+        has_entered_share(state, file.transfer)
+            && FilePath::parse(&path).is_ok_and(|path| is_ready_for_owner(state, &at.owner, &path, file))
+    });
+    let is_within_reach = |(path, _): (String, _)| {
+        FilePath::parse(&path).is_ok_and(|path| wait_for_run(state, &at.owner, &path).is_some())
+    };
+    if has_waiting_file || files.next().is_some_and(is_within_reach) {
+        return Err(TooManyWaitingFiles { folder: path.clone() }.into());
+    }
+    Ok(())
+}
+
 /// Whether a member only reads back its own upload, which the owner has yet to take.
 pub(crate) fn is_read_back(state: &State, account: &AccountName, path: &str) -> bool {
     let is_own_upload = |path: FilePath| {
@@ -166,7 +195,7 @@ pub(crate) fn is_read_back(state: &State, account: &AccountName, path: &str) -> 
 /// Whether a download that is not on record yet would change the effect of removing this entry, or of renaming it `to` another path.
 pub fn depends_on_download(state: &State, account: &AccountName, path: &FilePath, to: Option<&FilePath>) -> bool {
     let is_undecided = |path: &FilePath, file: &FileRecord| {
-        is_ready_for_owner(state, account, path, file) && !is_downloaded(state, account, file)
+        is_ready_for_owner(state, account, path, file) && !is_downloaded(state, file)
     };
     let Some(entry) = state.entry(account, path.as_str()).filter(|_| shares_folder(state, account)) else {
         return false;

@@ -242,6 +242,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
         inner_twins,
         // The other site may have delivered the file in the same event.
         failed_sends: _,
+        sent_pieces: _,
     } = late;
     if is_guarded && (replaces_run || !own.is_guarded) {
         own = Standing { sender, since_ms, is_guarded, cut_offs_ms, is_processed, ..own };

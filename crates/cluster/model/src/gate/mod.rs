@@ -26,7 +26,7 @@
 //! | `places` | paths at sites: the latest version, and the trigger that must follow |
 //! | `consent` | the effects of a release and of a rejection |
 //! | `certainty` | the doubts that forbid reporting a file as not delivered |
-//! | `downloads` | files that a shared folder's owner takes without a run |
+//! | `downloads`, `pieces` | files that a shared folder's owner takes without a run |
 //! | `coverage` | the destinations that a release covers |
 //! | `late` | the facts that a restore of late files brings |
 //! | `collectors` | the guards of schedules and other accounts that a run's files have yet to reach |
@@ -64,6 +64,7 @@ mod part_copies;
 mod part_runs;
 mod parts;
 mod passage;
+mod pieces;
 mod places;
 mod portion;
 mod recent_fetches;
@@ -105,7 +106,7 @@ pub(crate) use copies::{
     note_late_confirmation, note_late_refusal, only_twin_at, proves_absence, repeats_other_part,
 };
 pub use downloads::depends_on_download;
-pub(crate) use downloads::{follow_download, is_read_back, note_filing};
+pub(crate) use downloads::{check_large_folder, follow_download, is_read_back, note_filing};
 pub(crate) use expiry::{EXAMINED_PER_TICK, expire};
 pub use fallbacks::is_finished_fallback;
 pub use flights::left_out;

@@ -11,7 +11,7 @@ use super::portion::Portion;
 use super::ruling::Judge;
 use super::sender_entries::SenderEntry;
 use super::standing::is_shared;
-use crate::files::{FileRecord, OwnedPath, WayIn};
+use crate::files::{FileRecord, Folder, OwnedPath, Walk, WayIn};
 use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::partners::Right;
@@ -147,8 +147,17 @@ pub(crate) fn check_name_in_share(
     };
     let is_repetition = is_repetition
         || super::packed_records(state, file).iter().chain([file]).any(may_repeat)
-        || (way == WayIn::Copy && is_unnamed_payment(state, account, from));
+        || (way == WayIn::Copy && is_unnamed_payment(state, account, from))
+        || is_beyond_record(state, account, from, to, file.transfer);
     if is_repetition { Err(SharedAgain { path: from.clone() }.into()) } else { Ok(()) }
+}
+
+/// Whether a member would leave a file to the folder's owner, although no row could show the member what becomes of it.
+fn is_beyond_record(state: &State, account: &AccountName, from: &FilePath, to: &FilePath, file: TransferId) -> bool {
+    state.parameters.asks_when_in_doubt()
+        && state.transfer(file).is_none()
+        && state.share_around(account, from).is_none()
+        && super::awaits_other_owner(state, account, to, file)
 }
 
 /// Whether the path is a temporary name in a share, which would become readable as soon as a copy has passed a guard.
@@ -165,7 +174,18 @@ pub(crate) fn check_large_folder_in_share(
     account: &AccountName,
     from: &FilePath,
     to: &FilePath,
+    folder: &Folder,
 ) -> Result<(), Rejection> {
+    let is_left_to_owner = |(rest, file): (String, &FileRecord)| {
+        FilePath::parse(&format!("{to}/{rest}"))
+            .is_ok_and(|to| super::awaits_other_owner(state, account, &to, file.transfer))
+    };
+    let enters_share = state.share_around(account, to).is_some() && state.share_around(account, from).is_none();
+    let mut files = Walk::of(folder).files().take(state.limits.run_files);
+    if enters_share && state.parameters.asks_when_in_doubt() && files.any(is_left_to_owner) {
+        return Err(crate::TooManyWaitingFiles { folder: from.clone() }.into());
+    }
+
     let may_repeat = guarded_routes(state, account).next().is_some()
         && state.share_around(account, to).is_some()
         && state.formats().has(crate::Feature::BalancedDays);

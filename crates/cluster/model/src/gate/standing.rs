@@ -127,6 +127,9 @@ pub(super) struct Standing {
     /// The parts that a guard has found to repeat other parts of this file.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) inner_twins: BTreeSet<super::portion::Portion>,
+    /// The owner's download of each form of the file, by the beginning of its checksum.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) sent_pieces: BTreeMap<u64, super::pieces::SentPieces>,
 }
 
 /// The last fields count only if one is set, so that stored snapshots keep their digests.
@@ -182,6 +185,9 @@ impl Hash for Standing {
         }
         if !self.inner_twins.is_empty() {
             ("inner twins", &self.inner_twins).hash(hasher);
+        }
+        if !self.sent_pieces.is_empty() {
+            ("sent pieces", &self.sent_pieces).hash(hasher);
         }
     }
 }

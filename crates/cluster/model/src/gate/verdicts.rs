@@ -336,6 +336,7 @@ pub(crate) fn withdraw_folder(
         mark_if_awaited(state, account, &files, &Undelivered::Gone);
         return Ok(());
     }
+    super::check_large_folder(state, account, path, folder)?;
     let has_events = |route: &Route| {
         let lane = state.queue.lane(&route.lane.clone().unwrap_or_else(|| LaneName::of(account)));
         lane.is_some_and(|(lane, _)| state.queue.lane_counts(lane).all() > 0)

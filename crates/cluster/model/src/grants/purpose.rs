@@ -78,6 +78,7 @@ pub(super) fn release_holdings(state: &mut State, id: GrantId, grant: &Grant, re
         GrantPurpose::Invitation(_) => drop_test_file(state, id),
         GrantPurpose::Reset { .. } => {}
         GrantPurpose::Link(link) => {
+            crate::outcomes::note_link_end(state, id, grant, reason);
             crate::links::release_holdings(state, link);
             if !matches!(reason, super::GrantEnd::Renewed(_) | super::GrantEnd::Suspended) {
                 crate::links::report_unused(state, id, grant, reason);

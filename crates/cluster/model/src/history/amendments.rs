@@ -181,6 +181,9 @@ pub(crate) fn recall(state: &mut State, id: TransferId, recorded: Option<&Transf
     let may_return =
         |row: &&Transfer| !state.transfers.contains(&id) && !state.history.is_erased_at(&row.account, row.stored_ms);
     if let Some(row) = state.history.unwritten_transfer(id).or(recorded).filter(may_return).cloned() {
+        if row.brought_contents() {
+            state.contents.forget_omitted(row.blob);
+        }
         state.transfers.add(row);
         state.transfers.index_transfer(id);
     }

@@ -1,9 +1,12 @@
 //! Counts the downloads through a link. A download that was resumed, or fetched in ranges, is complete once every byte has been sent.
 
+use std::ops::Range;
+
 use super::link::{LinkMaker, LinkSubject, LinkedFile};
 use crate::formats::Feature;
 use crate::protocol::Protocol;
 use crate::state::State;
+use crate::tracking::sent_ranges::take_touching;
 use crate::tracking::{Activity, ActivityKind, LinkDownload};
 
 /// The separate ranges that a file remembers. A further one is not counted.
@@ -23,15 +26,8 @@ impl Activity {
 
 impl LinkedFile {
     /// Returns whether these bytes complete a download.
-    fn note_sent(&mut self, mut start: u64, mut end: u64) -> bool {
-        self.sent.retain(|(from, until)| {
-            let is_apart = *until < start || end < *from;
-            if !is_apart {
-                start = start.min(*from);
-                end = end.max(*until);
-            }
-            is_apart
-        });
+    fn note_sent(&mut self, bytes: Range<u64>) -> bool {
+        let Range { start, end } = take_touching(&mut self.sent, bytes);
         let is_complete = start == 0 && end >= self.file.length;
         if is_complete {
             self.downloads = self.downloads.saturating_add(1);
@@ -46,12 +42,11 @@ impl LinkedFile {
 /// Marks the row as a complete download if it brings the last missing bytes of its file.
 pub(crate) fn note_download(state: &mut State, row: &mut Activity) {
     let Some(LinkDownload { grant, position, .. }) = row.link_download() else { return };
-    let sent = row.sent_range();
     let mut completed = None;
     state.grants.update(grant, |grant| {
         if let Some(LinkSubject::Files(files)) = grant.link_subject_mut()
             && let Some(one) = files.get_mut(position)
-            && one.note_sent(sent.start, sent.end)
+            && one.note_sent(row.sent_range())
         {
             completed = Some(one.file.blob);
         }

@@ -193,10 +193,14 @@ pub(crate) fn share_files(
         subject: NewLinkSubject::Files(files),
         now_ms: state.header.clock_ms,
     };
+    let mut links = Vec::new();
     for recipient in recipients {
         new.recipient.clone_from(recipient);
-        add_link(state, &new)?;
+        if let Outcome::Version(id) = add_link(state, &new)? {
+            links.push(GrantId(id));
+        }
     }
+    crate::outcomes::note_links(state, event, &links);
     Ok(())
 }
 

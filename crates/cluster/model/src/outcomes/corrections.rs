@@ -1,4 +1,4 @@
-//! The correction of `accepted` when a late AS2 receipt refuses a delivery that a person has confirmed.
+//! The correction of `accepted` when a late AS2 receipt refuses a delivery that a person has confirmed, or nobody uses a link.
 
 use std::collections::BTreeSet;
 use std::hash::{Hash, Hasher};
@@ -6,6 +6,7 @@ use std::hash::{Hash, Hasher};
 use serde::{Deserialize, Serialize};
 
 use super::mails::NotifiedPerson;
+use super::shared_links::{LinkUse, awaits_download};
 use super::successors::has_revocable_successor;
 use super::watch::{FileOutcome, OutcomeWatch};
 use crate::ids::TransferId;
@@ -23,6 +24,8 @@ pub(super) struct OutcomeCorrections {
     pub(super) outdated: u32,
     /// The recipients of a closing mail that a receipt may still disprove.
     pub(super) told: BTreeSet<NotifiedPerson>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) links: LinkUse,
 }
 
 /// A row without corrections keeps its digest from earlier snapshots.
@@ -31,13 +34,18 @@ impl Hash for OutcomeCorrections {
         if !is_default(self) {
             (self.is_refused, self.outdated, &self.told).hash(hasher);
         }
+        if !is_default(&self.links) {
+            self.links.hash(hasher);
+        }
     }
 }
 
-/// Whether a message with the accepted file, or with one of its successors, can still get its first conclusive receipt.
+/// Whether a message with the accepted file, or with one of its successors, can still get its first conclusive receipt. The end of
+/// a link counts as one.
 pub(super) fn awaits_receipt(state: &State, file: TransferId) -> bool {
     let mut messages = state.as2.dispatches(file);
     messages.any(|(id, row)| (row.answer.is_none() || row.answer_leaves_doubt()) && !state.as2.is_replaced(id, row))
+        || awaits_download(state, file)
         || has_revocable_successor(state, file)
 }
 
@@ -53,7 +61,8 @@ pub(crate) fn note_late_refusal(state: &mut State, file: TransferId, account: Ac
 /// Ends a refusal once the file has arrived. Otherwise, outdates an `accepted`, and returns whether there was one.
 pub(super) fn follow_refusal(state: &State, row: &mut OutcomeWatch) -> bool {
     let answers = &mut row.answers;
-    if !std::mem::take(&mut row.succession.is_revoked) && !answers.corrections.is_refused {
+    let is_disproved = answers.corrections.is_refused || answers.corrections.links.is_unused;
+    if !std::mem::take(&mut row.succession.is_revoked) && !is_disproved {
         return false;
     }
     let transfer = state.transfer(row.file.transfer).filter(|_| !transfers::has_waiting_notes(state));

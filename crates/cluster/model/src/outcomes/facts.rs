@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::answer_notices::note_answer_end;
 use super::receivers::OnwardNews;
 use super::settling::settle_soon;
+use super::shared_links::LinkUse;
 use super::watch::{FileOutcome, OutcomeWatch, watch_of_answer, watches_of};
 use crate::ids::TransferId;
 use crate::names::AccountName;
@@ -36,7 +37,12 @@ fn watched_files(state: &State, event: &EventRecord) -> Vec<TransferId> {
 }
 
 /// Changes the file's rows for which the work of `account` counts.
-fn change(state: &mut State, account: &AccountName, file: TransferId, update: impl Fn(&State, &mut OutcomeWatch)) {
+pub(super) fn change(
+    state: &mut State,
+    account: &AccountName,
+    file: TransferId,
+    update: impl Fn(&State, &mut OutcomeWatch),
+) {
     let rows: Vec<_> = watches_of(state, file).filter(|row| row.follows(account)).cloned().collect();
     for mut row in rows {
         update(state, &mut row);
@@ -210,6 +216,9 @@ fn note_delivered(state: &mut State, event: &EventRecord, watched: &[TransferId]
             };
             if is_done && !is_clean_up {
                 row.note_result(&event.account, OnwardNews::Delivered);
+                if steps.iter().any(|(_, step)| step.kind() != "share") {
+                    row.answers.corrections.links = LinkUse::default();
+                }
                 if !is_own {
                     row.note_finished(&event.account, &event.route);
                 }

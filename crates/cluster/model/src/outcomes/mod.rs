@@ -8,7 +8,7 @@
 //! | `answers` | routes that answer with a file, and their events |
 //! | `mails` | the mail that follows one about a hold or a failure |
 //! | `answer_notices` | the same mail about a held or failed answer |
-//! | `corrections` | the outcome after a late AS2 refusal |
+//! | `corrections`, `shared_links` | the outcome after a late AS2 refusal, or after links that nobody has used |
 //! | `successors` | the outcome in the account to which a file was published |
 //! | `receivers` | the news from such accounts, for the reconciliation |
 //! | `late` | the rows of an old site in a restore of late files |
@@ -21,6 +21,7 @@ mod late;
 mod mails;
 mod receivers;
 mod settling;
+mod shared_links;
 mod successors;
 mod watch;
 
@@ -36,7 +37,8 @@ pub(crate) use facts::{
 pub(crate) use late::LateWatchContext;
 pub use mails::{ClosingMail, NotifiedPerson, reported_transfers};
 pub(crate) use mails::{is_closing_mail, note_mail};
-pub(crate) use receivers::{OnwardNews, OnwardWork};
+pub(crate) use receivers::{HANDOVERS_MAX, OnwardNews, OnwardWork};
 pub(crate) use settling::{settle, settle_soon};
+pub(crate) use shared_links::{note_link_end, note_links};
 pub use watch::FileOutcome;
 pub(crate) use watch::{OutcomeKey, OutcomeWatch, watches_of};

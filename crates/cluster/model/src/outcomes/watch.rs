@@ -190,7 +190,11 @@ impl OutcomeWatch {
     }
 
     pub(super) fn is_accepted(&self) -> bool {
-        self.work.is_delivered && !self.answers.corrections.is_refused && self.succession.unaccepted == 0
+        let corrections = &self.answers.corrections;
+        self.work.is_delivered
+            && !corrections.is_refused
+            && !corrections.links.is_unused
+            && self.succession.unaccepted == 0
     }
 
     pub(super) fn key(&self) -> OutcomeKey {

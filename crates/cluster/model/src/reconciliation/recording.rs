@@ -20,6 +20,7 @@ use crate::transfers::{self, NameScope, Transfer, TransferNote};
 
 /// Each change hashes the whole row, so a file that a schedule sends for ever must not grow for ever.
 const FACTS_MAX: usize = 1024;
+const _: () = assert!(FACTS_MAX <= crate::outcomes::HANDOVERS_MAX, "a handover that is not followed must leave a gap");
 /// The parts of a file that one step records. The end of the run stands for the others.
 pub(super) const PARTS_MAX: usize = 200;
 /// A site may word each refusal differently, and a long outage must not fill the row.
@@ -228,9 +229,7 @@ impl Transfer {
                 self.facts().len() < FACTS_MAX / 2 && self.facts().iter().all(|known| known.kind != fact.kind)
             }
             FactKind::LinkUnused => self.facts().len() < FACTS_MAX / 2 && self.facts().last() != Some(fact),
-            FactKind::Onward(work) => {
-                self.news_of(work).map_or(self.facts().len() < FACTS_MAX / 2, |known| known != work.news)
-            }
+            FactKind::Onward(work) => self.news_of(work) != Some(work.news),
             FactKind::Split | FactKind::Contested(_) => self.facts().iter().all(|known| known.kind != fact.kind),
             FactKind::Read(new) => {
                 let latest = self.readings(u64::MAX).next_back();

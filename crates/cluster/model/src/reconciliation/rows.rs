@@ -31,6 +31,8 @@ pub struct RecordedDelivery {
     pub is_certain: bool,
     /// The step has delivered more parts of the file than its row records.
     pub has_unrecorded_parts: bool,
+    /// The step follows `on-failure`.
+    pub is_fallback: bool,
 }
 
 impl WorkStatus {
@@ -94,6 +96,7 @@ pub fn unconfirmed_messages(state: &State, row: &Transfer) -> Vec<RecordedDelive
             count: 1,
             is_certain: false,
             has_unrecorded_parts: false,
+            is_fallback: false,
         })
     };
     awaited.filter_map(delivery_of).collect()
@@ -112,6 +115,7 @@ pub fn recorded_deliveries(row: &Transfer) -> Vec<RecordedDelivery> {
         count: copy.count,
         is_certain: copy.is_certain,
         has_unrecorded_parts: copy.handover.parts as usize > PARTS_MAX,
+        is_fallback: copy.handover.is_fallback,
     });
     deliveries.collect()
 }

@@ -56,6 +56,7 @@ pub fn recorded_side_files(row: &Transfer) -> impl Iterator<Item = RecordedDeliv
         let FactKind::SideFile(one) = &fact.kind else { return None };
         Some(RecordedDelivery {
             has_unrecorded_parts: false,
+            is_fallback: false,
             destination: one.destination.clone(),
             name: Some(one.name.clone()),
             at_ms: fact.at_ms,

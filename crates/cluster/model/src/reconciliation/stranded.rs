@@ -24,6 +24,22 @@ impl State {
     pub(crate) fn is_owed(&self, file: TransferId) -> bool {
         self.transfer(file).map_or_else(|| self.history.open_transfers().contains(&file), Transfer::is_owed)
     }
+
+    /// Whether the file still lies where it began to wait, although no run is going to take it from there any more.
+    pub fn has_lost_schedule(&self, row: &Transfer) -> bool {
+        matches!(row.mark(), Some(Undelivered::AwaitsRun { .. }))
+            && runs::is_in_folder(self, &row.account, &row.path, row.blob)
+            && !gate::is_awaited_at(self, &row.account, &row.path, row.id)
+    }
+
+    /// Whether deleting this name would take an undelivered file from a later run. A download may have taken that run's place.
+    pub fn awaits_delivery_at(&self, account: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
+        let id = file.transfer;
+        let is_collected = file.fetched_ms.is_some() && gate::has_entered_share(self, id);
+        !is_collected
+            && self.transfers_in(id, file.blob).into_iter().any(|one| self.is_owed(one))
+            && gate::is_awaited_at(self, account, path, id)
+    }
 }
 
 fn is_missed(one: &Obligation<'_>) -> bool {
@@ -41,7 +57,8 @@ impl Transfer {
 /// Marks a file that has missed its later run, and would otherwise read as processed. Backups and archives do not count as its delivery.
 pub(crate) fn mark_if_missed(state: &mut State, file: TransferId) {
     let reads_as_processed = |row: &&Transfer| {
-        row.mark().is_none() && row.continued_by().is_none() && row.standing().state == TransferState::Processed
+        let still_waits = row.awaited_run().is_some() && state.parameters.asks_when_in_doubt();
+        (row.mark().is_none() || still_waits) && row.standing().state == TransferState::Processed
     };
     let Some(row) = state.transfer(file).filter(reads_as_processed) else { return };
     if !row.has_missed_run() || state.gate.follows_parts(file) {

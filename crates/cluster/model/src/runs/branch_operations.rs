@@ -158,6 +158,23 @@ fn current_header(state: &State, event: &EventRecord, origin: &DeliveryOrigin) -
     let index = branches.step as usize;
     let route = current_route(state, run)?;
     let is_kept = |(former, current): (&Step, &Step)| former.kind() == current.kind();
+    let shapes_files = |step: &Step| {
+        matches!(
+            step.kind(),
+            "encrypt" | "decrypt" | "sign" | "compress" | "decompress" | "convert" | "command" | "answer"
+        )
+    };
+    let mut earlier = run.route.steps[..index].iter().zip(&route.steps);
+    if state.formats().has(crate::Feature::BalancedDays)
+        && let Some(changed) = earlier.position(|(former, current)| shapes_files(former) && former != current)
+    {
+        let text = format!(
+            "a delivery of files that an earlier version of step {} has made (retry event {} with --step, or discard and resubmit)",
+            changed + 1,
+            run.id
+        );
+        return Err(refusal(event, text));
+    }
     let step = route.steps.get(index).filter(|_| run.route.steps[..index].iter().zip(&route.steps).all(is_kept));
     let all = step.map(Step::destinations).unwrap_or_default().into_iter();
     let all: Vec<_> = all.map(|(one, step)| (one.for_partner(state, &event.account), step)).collect();

@@ -9,9 +9,10 @@ use crate::ids::TransferId;
 use crate::names::AccountName;
 use crate::outcome::Rejection;
 use crate::queue::{EventKind, EventRecord};
-use crate::routes::{Route, RouteInput, Step, is_condition};
+use crate::reconciliation::{Addressee, recorded_deliveries};
+use crate::routes::{Route, RouteInput, Step, is_condition, passing_steps};
 use crate::state::State;
-use crate::{ActionKind, NoCurrentRoute, NoSuchTransfer, WouldDeliverAgain, partners, transfers};
+use crate::{ActionKind, AlreadyDelivered, NoCurrentRoute, NoSuchTransfer, WouldDeliverAgain, partners, transfers};
 
 /// Whether `current` can be skipped because `former` has already run.
 fn is_same_work(former: &Step, current: &Step, is_condition: bool) -> bool {
@@ -85,6 +86,32 @@ pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -
     crate::reconciliation::note_plan(state, event.id, progress.step, crate::reconciliation::Occasion::NewRoute);
     revive_event(state, event, progress.step, None);
     Ok(())
+}
+
+/// Refuses steps that would send a file again to a destination that its run has served. The gate holds a guarded file instead.
+pub(super) fn check_other_steps(state: &State, event: &EventRecord, steps: &[Step]) -> Result<(), Rejection> {
+    let own = event.file().filter(|file| event.delivery().is_none() && !state.gate.is_guarded(file.transfer));
+    let row = own.and_then(|file| state.transfer(file.transfer)).filter(|_| state.parameters.asks_when_in_doubt());
+    let mut served = row.map(recorded_deliveries).unwrap_or_default();
+    served.retain(|one| one.is_certain && one.event >= event.id);
+
+    // A route may deliver to one destination in several steps.
+    let destinations_of = |step: &Step| Addressee::all_of(state, &event.account, step);
+    let open = state.runs.open_step(event);
+    let has_begun = event.route.steps.get(open as usize).is_some_and(Step::has_several_destinations)
+        || state.runs.deliveries(event.id, open).delivered().next().is_some();
+    let (finished, ahead) =
+        event.route.steps.split_at(event.route.steps.len().min(open as usize + usize::from(has_begun)));
+    let owed: Vec<_> = passing_steps(ahead).flat_map(destinations_of).collect();
+    let repeated = passing_steps(steps).find_map(|step| {
+        destinations_of(step).into_iter().find(|to| {
+            matches!(to, Addressee::Site(_) | Addressee::Account(_))
+                && served.iter().any(|one| one.destination == *to)
+                && (!owed.contains(to) || finished.contains(step))
+        })
+    });
+    let Some(name) = repeated.as_ref().and_then(Addressee::name) else { return Ok(()) };
+    Err(AlreadyDelivered { event: event.id, destination: name.to_owned() }.into())
 }
 
 /// Whether a retry with the current route would run the steps of `saved`, which is a route of this state.

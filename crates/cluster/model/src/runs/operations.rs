@@ -110,6 +110,7 @@ fn change_event(
         }
         _ => {}
     }
+    route.map_or(Ok(()), |route| super::current_route::check_other_steps(state, &event, &route.steps))?;
     if act_on_deliveries(state, &event, action)? {
         return Ok(());
     }

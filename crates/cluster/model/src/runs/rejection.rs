@@ -26,4 +26,8 @@ pub enum RunRejection {
     PublishLoop { accounts: String },
     #[error("a file can start the route of a receiver at most {limit} times: check these routes for a loop")]
     TooManyPublications { limit: u64 },
+    #[error(
+        "event {event} has already delivered its file to {destination}: leave that destination out, or resubmit the transfer"
+    )]
+    AlreadyDelivered { event: EventId, destination: String },
 }

@@ -32,7 +32,7 @@ use tables::NAMED_SINCE;
 pub(crate) use tables::skip_past;
 
 /// Incremented when the format changes. All formats back to the oldest version stay readable.
-const VERSION: u32 = 42;
+const VERSION: u32 = 43;
 /// The version of the previous release.
 const PREVIOUS_VERSION: u32 = 32;
 /// The last version with outdated formats. A state keeps it until they are raised, because starting nodes judge by the version.

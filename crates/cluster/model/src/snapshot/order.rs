@@ -161,8 +161,9 @@ pub(super) const PARTS: &[(RangeInclusive<u32>, usize, Part)] = &[
     (39..=VERSION, 110, crate::history::snapshot::FLAWED_PERIODS),
     (40..=VERSION, 111, members::snapshot::FAILOVERS),
     (41..=VERSION, 112, transfers::snapshot::FAILED_RUNS),
+    (43..=VERSION, 113, contents::snapshot::OMITTED_FILES),
 ];
-const PLACES: usize = 113;
+const PLACES: usize = 114;
 /// A later place is skipped while its tables are empty, so that a release without them has the same digest until they are used.
 const FIRST_PLACES: usize = 32;
 

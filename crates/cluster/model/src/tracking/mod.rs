@@ -5,6 +5,7 @@
 //! | `command` | the commands |
 //! | `activity`, `activity_retention` | the activity log |
 //! | `activity_file` | the file and the link of a download |
+//! | `sent_ranges` | the pieces of a download |
 //! | `client` | the partner's program and its algorithms, in the row of a login |
 //! | `feed` | the tracking feed |
 //! | `snapshot` | the tables in a snapshot, and their digests |
@@ -15,6 +16,7 @@ mod activity_retention;
 mod client;
 mod command;
 mod feed;
+pub(crate) mod sent_ranges;
 pub(crate) mod snapshot;
 
 use crate::names::{AccountName, IntegrationName};

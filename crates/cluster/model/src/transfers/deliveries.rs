@@ -15,7 +15,7 @@ use crate::files::Receiver;
 use crate::ids::EventId;
 use crate::names::FilePath;
 use crate::queue::{EventRecord, EventState};
-use crate::reconciliation::{LATE_REFUSAL, late_refusals};
+use crate::reconciliation::{Addressee, LATE_REFUSAL, late_refusals, recorded_deliveries};
 use crate::routes::{Destination, Step};
 use crate::state::State;
 use crate::step_report::{StepReport, StepResult};
@@ -281,7 +281,7 @@ pub fn deliveries_of(state: &State, row: &Transfer) -> Vec<TransferDelivery> {
         {
             let delivered = TransferDelivery::new(destination, status_at(state, row, receiver), None);
             all.push(TransferDelivery { at_ms: Some(receiver.at_ms), names: names_at(row, receiver), ..delivered });
-            all.extend(given_again(state, row, receiver));
+            all.extend(given_again(state, row, receiver, &all));
         }
     }
     all.extend(only_in_archive(state, row, &all));
@@ -315,7 +315,7 @@ fn status_at(state: &State, row: &Transfer, receiver: &Receiver) -> DeliveryStat
     }
 }
 
-/// The sites that have got a file, or a part of it, although it is shown as failed or held.
+/// The sites and other destinations that have got a file, or a part of it, although it is shown as failed or held.
 pub fn sites_despite_problem(state: &State, row: &Transfer) -> Vec<String> {
     if matches!(row.standing().state, TransferState::Processed | TransferState::InProgress) {
         return Vec::new();
@@ -329,7 +329,20 @@ pub fn sites_despite_problem(state: &State, row: &Transfer) -> Vec<String> {
     });
     let sites = delivered.filter(|one| !one.destination.is_account).map(|one| one.destination.name).chain(named);
     let sites = sites.chain(crate::gate::has_entered_share(state, row.id).then(|| "a shared folder".to_owned()));
-    std::collections::BTreeSet::from_iter(sites).into_iter().collect()
+    std::collections::BTreeSet::from_iter(sites.chain(other_receivers(row))).into_iter().collect()
+}
+
+/// The kinds of the destinations other than sites that have got the file. Their names may belong to another unit.
+fn other_receivers(row: &Transfer) -> impl Iterator<Item = String> {
+    let arrived = recorded_deliveries(row).into_iter().filter(|one| one.is_certain && !one.is_fallback);
+    let kinds = arrived.filter_map(|one| match one.destination {
+        Addressee::Account(name) => (name != row.account.as_str()).then_some("another account"),
+        Addressee::Webhook(_) => Some("a webhook"),
+        Addressee::Program(_) => Some("a program"),
+        Addressee::Links => Some("a link"),
+        Addressee::Site(_) | Addressee::Mailbox | Addressee::Undecided => None,
+    });
+    kinds.map(str::to_owned)
 }
 
 /// The row's receiver has only the first of the names that steps have given to its files there.
@@ -366,8 +379,13 @@ fn may_be_archived(state: &State, row: &Transfer, one: &TransferDelivery) -> boo
     one.status == DeliveryStatus::Delivered || has_sent_part || !state.formats().has(crate::Feature::SafeRecovery)
 }
 
-/// The later runs that have given the file to the same account. The row has only the first, so these are known from the archive alone.
-fn given_again(state: &State, row: &Transfer, receiver: &Receiver) -> Vec<TransferDelivery> {
+/// The later runs that have given the file to the same account. The row's receiver stands only for the first.
+fn given_again(
+    state: &State,
+    row: &Transfer,
+    receiver: &Receiver,
+    listed: &[TransferDelivery],
+) -> Vec<TransferDelivery> {
     let mut runs: BTreeMap<EventId, TransferDelivery> = BTreeMap::new();
     let destination = Destination::account(receiver.account.as_str());
     for (_, file) in state.archive.of_transfer(row.id) {
@@ -377,7 +395,18 @@ fn given_again(state: &State, row: &Transfer, receiver: &Receiver) -> Vec<Transf
             delivery.names.push(file.path.clone());
         }
     }
-    runs.into_values().filter(|one| one.at_ms > Some(receiver.at_ms)).collect()
+    runs.retain(|_, one| one.at_ms > Some(receiver.at_ms));
+
+    let mut copies = recorded_deliveries(row);
+    copies.retain(|one| one.is_certain && one.destination == Addressee::Account(receiver.account.to_string()));
+    let first = copies.first().map(|one| one.event);
+    let is_known = |event: EventId| runs.contains_key(&event) || listed.iter().any(|one| one.event == Some(event));
+    copies.retain(|one| Some(one.event) != first && !is_known(one.event));
+    for copy in copies {
+        let new = TransferDelivery::new(destination.clone(), DeliveryStatus::Delivered, Some(copy.event));
+        runs.entry(copy.event).or_insert(TransferDelivery { at_ms: Some(copy.at_ms), ..new }).names.extend(copy.name);
+    }
+    runs.into_values().collect()
 }
 
 fn recorded(state: &State, row: &Transfer, run: &OtherRun) -> Option<TransferDelivery> {

@@ -10,7 +10,8 @@ use super::file_names::NameScope;
 use super::notes::{TransferNote, send_notes, track_if_changed};
 use super::run_states::other_transfers;
 use super::transfer::Transfer;
-use super::undelivered::{Undelivered, UndeliveredKind, undelivered_kinds, waiting_transfers};
+use super::undelivered::{Undelivered, UndeliveredKind, undelivered_kinds};
+use super::waiting_rows::waiting_transfers;
 use crate::history::{self, Amendment};
 use crate::ids::{BlobId, EventId, TransferId};
 use crate::legacy;
@@ -142,6 +143,7 @@ pub(crate) fn clear_marks_of_selected(state: &mut State, event: &EventRecord, st
     if !includes && !event.route.delivers_after(state, step as usize) {
         return;
     }
+    files.iter().for_each(|one| state.contents.forget_omitted(one.file.blob));
     let mut seen = BTreeSet::new();
     for id in files.iter().map(|one| one.file.transfer).filter(|id| seen.insert(*id)) {
         if state.transfer(id).is_some_and(|row| row.waits_for(event.id)) {
@@ -226,7 +228,12 @@ pub(super) fn keep_if_waiting(state: &mut State, row: Arc<Transfer>) {
     let waits = legacy::has_arrivals(state)
         && undelivered_kinds(state)(&row).is_some_and(|kind| kind != UndeliveredKind::DeliverySkipped)
         && !TemporaryNames::HELPERS.contain(row.path.file_name());
-    let waits = (waits && state.has_live_contents(row.blob)) || crate::holds::bars_delivery(state, &row);
+    let waits = waits && state.has_live_contents(row.blob);
+    if row.brought_contents() {
+        let is_counted = waits && state.formats().has(crate::Feature::BalancedDays);
+        state.contents.note_departed_row(&row, is_counted);
+    }
+    let waits = waits || crate::holds::bars_delivery(state, &row);
     // The resubmission of a rejected file needs an approval, even if only the archive has the file.
     if (waits || row.is_rejected()) && row.brought_contents() && state.contents.has_contents(row.blob) {
         state.contents.keep_waiting_transfer(Arc::unwrap_or_clone(row));

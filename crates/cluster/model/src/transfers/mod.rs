@@ -9,7 +9,7 @@
 //! | `spared_files` | the files of a scheduled run that do not share its problem |
 //! | `deliveries` | the state of a file at each of its destinations |
 //! | `earlier_deliveries` | the deliveries that a resubmission may repeat |
-//! | `undelivered`, `marks` | files that nothing delivers |
+//! | `undelivered`, `marks`, `waiting_rows` | files that nothing delivers |
 //! | `unit_rows` | a row without the work of other units |
 //! | `notable` | the index of failed and waiting rows |
 //! | `report`, `counting` | monthly figures |
@@ -37,6 +37,7 @@ mod status;
 mod transfer;
 mod undelivered;
 mod unit_rows;
+mod waiting_rows;
 
 use std::ops::Deref;
 
@@ -84,11 +85,10 @@ pub(crate) use status::OtherRun;
 pub use status::{TransferNotes, TransferStatus};
 pub(crate) use transfer::redate_transfer;
 pub use transfer::{Transfer, TransferState};
-pub use undelivered::{
-    NotDelivered, UndeliveredKind, accounts_with_too_many_waiting_files, awaited_run, undelivered_kinds, waiting_files,
-    waiting_transfers,
-};
-pub(crate) use undelivered::{Undelivered, WaitingTransfers};
+pub(crate) use undelivered::Undelivered;
+pub use undelivered::{NotDelivered, UndeliveredKind, awaited_run, undelivered_kinds, waiting_files};
+pub(crate) use waiting_rows::WaitingTransfers;
+pub use waiting_rows::{accounts_with_too_many_waiting_files, omitted_waiting_files, waiting_transfers};
 
 /// The transfer log, readable as a table, and the monthly figures.
 #[derive(Clone, Default)]

@@ -4,18 +4,12 @@ use serde::{Deserialize, Serialize};
 
 use super::notable::RESTORE_KIND;
 use super::transfer::{Transfer, TransferState};
-use crate::ids::{BlobId, TransferId};
-use crate::names::AccountName;
-use crate::ordered_map::OrderedMap;
+use super::waiting_rows::waiting_transfers;
+use crate::ids::TransferId;
 use crate::parameters::TemporaryNames;
 use crate::state::State;
-use crate::table::Table;
 use crate::{legacy, routes};
 
-/// The number of rows that are kept beyond the transfer log. Accounts can hold millions of waiting files.
-const WAITING_ROWS_MAX: usize = 200_000;
-/// The same limit for one account, so that one partner's files cannot displace those of the others.
-const ACCOUNT_ROWS_MAX: usize = 10_000;
 /// Rows are in the order of the log, but have their times from the nodes that proposed them.
 const CLOCKS_DIFFER_MS: u64 = 600_000;
 
@@ -230,59 +224,10 @@ impl Transfer {
     }
 }
 
-/// Rows that have left the full transfer log while their files wait for a name or a route. A row ends with its contents.
-#[derive(Clone, Default)]
-pub(crate) struct WaitingTransfers {
-    rows: Table<TransferId, Transfer>,
-    /// This field and the next are derived from the rows.
-    by_contents: OrderedMap<BlobId, TransferId>,
-    counts: OrderedMap<AccountName, usize>,
-}
-
-impl From<Table<TransferId, Transfer>> for WaitingTransfers {
-    fn from(rows: Table<TransferId, Transfer>) -> Self {
-        let by_contents = rows.values().map(|row| (row.blob, row.id)).collect();
-        let mut counts = OrderedMap::default();
-        for row in rows.values() {
-            *counts.get_or_default(&row.account) += 1;
-        }
-        Self { rows, by_contents, counts }
-    }
-}
-
-impl WaitingTransfers {
-    pub(crate) fn rows(&self) -> &Table<TransferId, Transfer> {
-        &self.rows
-    }
-
-    fn is_full_for(&self, account: &AccountName) -> bool {
-        self.rows.len() >= WAITING_ROWS_MAX || self.counts.get(account).is_some_and(|count| *count >= ACCOUNT_ROWS_MAX)
-    }
-
-    /// Drops the row if the table is full.
-    pub(crate) fn insert(&mut self, row: Transfer) {
-        if !self.is_full_for(&row.account) {
-            *self.counts.get_or_default(&row.account) += 1;
-            self.by_contents.insert(row.blob, row.id);
-            self.rows.insert(row.id, row);
-        }
-    }
-
-    pub(crate) fn remove(&mut self, contents: BlobId) -> Option<Transfer> {
-        let id = *self.by_contents.get(&contents)?;
-        self.by_contents.remove(&contents);
-        let row = self.rows.remove(&id)?;
-        if let Some(count) = self.counts.remove(&row.account).filter(|count| *count > 1) {
-            self.counts.insert(row.account.clone(), count - 1);
-        }
-        Some(std::sync::Arc::unwrap_or_clone(row))
-    }
-}
-
 impl State {
     /// A row of the transfer log, or one that has left the log while its file still waits.
     pub fn transfer(&self, id: TransferId) -> Option<&Transfer> {
-        self.transfers.get(&id).or_else(|| self.contents.waiting().rows.get(&id))
+        self.transfers.get(&id).or_else(|| self.contents.waiting().rows().get(&id))
     }
 
     /// Why a file is not delivered. `None` also for the files of a mailbox, which is an account without routes.
@@ -298,17 +243,6 @@ impl State {
             }
         }
     }
-}
-
-/// The rows that have left the transfer log while their files wait for a name or a route.
-pub fn waiting_transfers(state: &State) -> &Table<TransferId, Transfer> {
-    state.contents.waiting().rows()
-}
-
-/// The accounts whose further waiting files are forgotten when their rows leave the transfer log.
-pub fn accounts_with_too_many_waiting_files(state: &State) -> impl Iterator<Item = &AccountName> {
-    let waiting = state.contents.waiting();
-    waiting.counts.iter().map(|(account, _)| account).filter(|account| waiting.is_full_for(account))
 }
 
 /// Returns a function that tells whether and how a file is not delivered, and is cheap enough for a scan of the log.
@@ -345,10 +279,12 @@ pub fn awaited_run(state: &State, row: &Transfer) -> Option<&'static str> {
         });
     }
     let reason = row.awaited_run()?;
-    Some(if state.has_live_contents(row.blob) {
-        reason
-    } else {
+    Some(if !state.has_live_contents(row.blob) {
         "the file was replaced or deleted before a run took it"
+    } else if state.has_lost_schedule(row) {
+        "the schedule or route that was going to take the file has been changed or removed"
+    } else {
+        reason
     })
 }
 

@@ -196,3 +196,31 @@ fn a_folder_moves_only_if_the_queue_has_room_for_all_its_files() {
     apply(&mut state, [set(parameter_names::MAX_EVENTS, 3), moved("day", "in")]);
     assert_eq!(state.queue.events().len(), 3);
 }
+
+#[test]
+fn waiting_files_without_a_row_are_counted_until_they_go() {
+    const ROWS_MAX: u128 = 10_000;
+    let remove = |file: String| Command::Files(RemoveFile { account: name("a"), path: path(&file), expected: None });
+    let omitted = |state: &State| transfers::omitted_waiting_files(state).map(|(_, count)| count).sum::<usize>();
+    let mut state = cluster(vec![when("x.csv"), action(ActionKind::Send)]);
+    let limits = [parameter_names::MAX_TRANSFERS, parameter_names::FEED_KEPT, parameter_names::FEED_MAX];
+    apply(&mut state, limits.map(|name| set(name, 1)));
+    for blob in 1..=ROWS_MAX + 3 {
+        state.apply(&stored("a", &format!("{blob}"), blob, 1)).unwrap();
+    }
+    assert_eq!((transfers::waiting_files(&state).count(), omitted(&state)), (10_001, 2));
+
+    for blob in 1..=ROWS_MAX {
+        state.apply(&remove(format!("{blob}"))).unwrap();
+    }
+    // The sample needs no recent uploads, and each tick forgets only some.
+    (0..40).for_each(|_| passes(&mut state, 600_000));
+    let sample = crate::snapshots::golden_state("snapshot-v43-omitted.bin", &state);
+    for mut state in [state, sample] {
+        assert!(transfers::accounts_with_too_many_waiting_files(&state).eq([&name("a")]));
+        apply(&mut state, [remove("10001".to_owned())]);
+        assert_eq!(omitted(&state), 1);
+        apply(&mut state, [remove("10002".to_owned())]);
+        assert_eq!(transfers::accounts_with_too_many_waiting_files(&state).count(), 0);
+    }
+}

@@ -336,3 +336,32 @@ fn a_discarded_run_whose_only_delivery_has_arrived_reads_processed() {
         assert_eq!(row(&reloaded(&state)).standing().state, expected);
     }
 }
+
+#[test]
+fn a_retry_with_other_steps_leaves_out_the_destination_that_has_the_file() {
+    let mut state = half_delivered();
+    set_when_in_doubt(&mut state, "ask");
+    let again = EventAction::Retry { steps: Some(vec![send(r#""sites":["three","two"]"#)]) };
+    assert!(refusal(&mut state, RUN, again).contains("already delivered its file to two"));
+    assert_eq!(states(&state), ["blocked", "dead", "ended"]);
+
+    apply(&mut state, [operate(RUN, EventAction::Retry { steps: Some(vec![send(r#""site":"three""#)]) })]);
+    assert_eq!(states(&state), ["ready", "ended", "ended"]);
+}
+
+#[test]
+fn the_current_route_sends_no_file_that_was_encrypted_to_a_former_key() {
+    let encrypt = |key: &str| Step::Action { kind: ActionKind::Encrypt, settings: format!(r#"{{"key":"{key}"}}"#) };
+    let mut state = cluster(vec![encrypt("wrong"), send_to_two()]);
+    arrives(&mut state, "x", 1);
+    change(&mut state, RUN, crate::automation::result("x.pgp", 2));
+    change(&mut state, RUN, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    start(&mut state, RUN);
+    end(&mut state, ONE, failed());
+
+    apply(&mut state, [route("a", "file.received", vec![encrypt("right"), send_to_two()])]);
+    for event in [RUN, ONE] {
+        let reason = refusal(&mut state, event, EventAction::RetryWithCurrentRoute);
+        assert!(reason.contains("an earlier version of step 1"), "{reason}");
+    }
+}

@@ -92,7 +92,7 @@ fn a_member_is_older_until_it_has_started_with_the_release() {
 fn snapshots_use_the_format_that_all_nodes_can_read() {
     let heads =
         ["0.2", "0.8", "0.9", "0.10", "0.11"].map(|release| snapshot_head(&with_formats(["0.11.0"; 3], release)));
-    assert_eq!(heads.map(|head| head[8]), [24, 24, 24, 32, 42]);
+    assert_eq!(heads.map(|head| head[8]), [24, 24, 24, 32, 43]);
     assert_eq!(heads.map(State::is_outdated_snapshot), [true, true, true, false, false]);
     assert!(State::is_outdated_snapshot(*include_bytes!("../golden/snapshot-v16.bin").first_chunk().unwrap()));
 }

@@ -371,6 +371,44 @@ fn the_operators_learn_of_a_shared_file_that_nobody_has_downloaded() {
     }
 }
 
+#[test]
+fn a_file_is_answered_as_failed_once_all_its_links_have_ended_unused() {
+    use flotilla_model::outcomes::FileOutcome::{Accepted, Failed};
+    let outcomes = |state: &State| Vec::from_iter(crate::outcomes::open_answers(state).iter().map(|one| one.outcome));
+    let mut state = cluster(vec![action(ActionKind::Share)]);
+    apply(&mut state, [crate::outcomes::answer_route("a")]);
+    let event = arrives(&mut state, "x", 2);
+    let recipients = ["ann@example.org", "bob@example.org"].map(str::to_owned).into();
+    change(&mut state, event, RunChange::Share { recipients, terms: Box::new(terms()) });
+    ended(&mut state, event, WorkEnd::Done);
+    assert_eq!(outcomes(&state), [Accepted]);
+    for event in claimed(&mut state, 1, 8) {
+        ended(&mut state, event, WorkEnd::Done);
+    }
+
+    let second = *state.grants.last().unwrap().0;
+    apply(&mut state, [RevokeGrant { id: GrantId(second.0 - 1) }.into()]);
+    assert_eq!(outcomes(&state), []);
+
+    let mut used = state.clone();
+    let file = &link(&state, second).files()[0].file;
+    let contents = DownloadedFile { transfer: file.transfer, length: file.length, sha256: file.sha256 };
+    let through = LinkDownload { grant: second, position: 0, is_made_by_staff: true };
+    let download = Activity {
+        protocol: Protocol::Link,
+        bytes: file.length,
+        file: Some(Box::new(ActivityFile { contents, start: 0, link: Some(through) })),
+        ..crate::activity::downloaded("a", "x", 2, CREATED_MS)
+    };
+    apply(&mut used, [RecordActivity { rows: vec![download], now_ms: CREATED_MS }.into()]);
+
+    let sample = crate::snapshots::golden_state("snapshot-v43-running-link.bin", &state);
+    for (mut state, expected) in [(state, Some(Failed)), (sample, Some(Failed)), (used, None)] {
+        passes(&mut state, DAY_MS);
+        assert_eq!(outcomes(&state), Vec::from_iter(expected));
+    }
+}
+
 fn why_undelivered(state: &State, transfer: TransferId) -> String {
     state.transfer(transfer).unwrap().undelivered().map(|why| why.reason).unwrap_or_default()
 }

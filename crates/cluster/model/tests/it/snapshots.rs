@@ -300,7 +300,7 @@ fn check_rewriting(state: &State, sample: &[u8]) {
         match version {
             ..=24 => 24,
             25..=32 => 32,
-            _ => 42,
+            _ => 43,
         }
     );
     assert!(version != version_of(&written) || written == sample, "version {version} is written in another form");

@@ -28,7 +28,10 @@ fn a_planted_double_delivery_unbalances_the_day() {
 }
 
 fn repetitions_after(flow: Flow, actions: &[Action]) -> u64 {
-    let mut world = world_of(flow);
+    repetitions_in(world_of(flow), actions)
+}
+
+fn repetitions_in(mut world: World, actions: &[Action]) -> u64 {
     actions.iter().for_each(|action| world.act(*action));
     world.finish();
     assert_eq!(world.ledger.violations, []);
@@ -99,11 +102,17 @@ fn an_outdated_version_is_not_accepted_after_its_row_has_left_the_log() {
 }
 
 #[test]
-fn a_confirmed_restart_counts_as_a_repetition() {
+fn a_confirmed_restart_counts_as_a_repetition_unless_it_is_refused() {
     let decide = |verb| Action::Operator(OperatorAction::One(verb, Target::Run(1)));
     let failure = [Action::AllSites(Condition::RefusingTriggers), twin(1), Action::Work, Action::Work];
-    let restart = [SAVE, PROMOTE, decide(Verb::RetryFromStart), Action::Work, decide(Verb::ItHappened)];
-    assert_eq!(repetitions_after(Flow::Triggers, &[&failure[..], &restart[..]].concat()), 1);
+    let restart = [decide(Verb::RetryFromStart), Action::Work, decide(Verb::ItHappened)];
+    for (when_in_doubt, repetitions) in [("deliver", 1), ("ask", 0)] {
+        let mut world = world_of(Flow::Triggers);
+        failure.into_iter().chain([SAVE, PROMOTE]).for_each(|action| world.act(action));
+        let name = flotilla_model::parameter_names::WHEN_IN_DOUBT;
+        world.propose(world.parameter(name, Some(when_in_doubt.to_owned()))).unwrap();
+        assert_eq!(repetitions_in(world, &restart), repetitions);
+    }
 }
 
 #[test]

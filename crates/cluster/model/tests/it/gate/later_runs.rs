@@ -317,10 +317,78 @@ fn the_owners_download_counts_if_its_parts_cover_the_file() {
             file: Some(Box::new(ActivityFile { start, ..contents.recorded() })),
             ..crate::activity::downloaded("a", "out/x", 1, CREATED_MS)
         };
-        let rows = vec![part(0, 1), part(resumed_at, contents.length)];
-        apply(&mut state, [RecordActivity { rows, now_ms: CREATED_MS }.into(), remove("a", "out/x")]);
+        let record = |rows| -> Command { RecordActivity { rows, now_ms: CREATED_MS }.into() };
+        apply(&mut state, [record(vec![part(0, 1)])]);
+        let mut state = crate::snapshots::golden_state("snapshot-v43-sent-pieces.bin", &state);
+
+        let other_actions = vec![crate::activity::downloaded("a", "other", 9, CREATED_MS); 250];
+        let last = record(vec![part(resumed_at, contents.length)]);
+        apply(&mut state, [record(other_actions), last, remove("a", "out/x")]);
         assert_eq!(answered(&mut state), [outcome], "{resumed_at}");
     }
+}
+
+#[test]
+fn a_folder_that_is_too_large_to_examine_stays_while_a_payment_waits_in_it() {
+    let mut state = checked_for_owner("out/week", "payments/week/x");
+    state.set_limits(Limits { run_files: 1000, ..Limits::default() });
+    for number in 0..1000 {
+        let make = MakeFolder { account: name("a"), path: path(&format!("out/week/{number}")), now_ms: CREATED_MS };
+        state.apply(&make.into()).unwrap();
+    }
+    apply(&mut state, [download("a", "out/week/x")]);
+
+    let delete = RemoveFolder { account: name("a"), path: path("out/week"), with_contents: true, now_ms: CREATED_MS };
+    let commands = [delete.into(), relocate("a", "out/week", "done")];
+    for command in &commands {
+        assert_eq!(state.apply(command), Err(TooManyWaitingFiles { folder: path("out/week") }.into()));
+    }
+
+    apply(&mut state, [remove("a", "out/week/x")]);
+    assert_eq!((answered(&mut state), reported(&state)), (vec![Accepted], DELIVERED));
+    for command in &commands {
+        state.clone().apply(command).unwrap();
+    }
+}
+
+#[test]
+fn a_member_leaves_no_file_to_the_owner_whose_row_is_gone() {
+    let mut state = sharing(Vec::new());
+    set_when_in_doubt(&mut state, "ask");
+    apply(&mut state, [schedule("out", guarded_with(send())), route("b", "file.received", Vec::new())]);
+    apply(&mut state, [set("TransferLog.maxRecords", 1), stored("b", "tmp/x", 1, 1)]);
+    apply(&mut state, (2..6).map(|blob| stored("b", "tmp/other", blob, 1)));
+
+    assert_eq!(state.apply(&relocate("b", "tmp/x", "payments/x")), Err(SharedAgain { path: path("tmp/x") }.into()));
+    apply(&mut state, [relocate("b", "tmp/other", "payments/x")]);
+}
+
+/// A file without a guard waits for its schedule.
+fn unguarded_for_schedule() -> State {
+    let mut state = cluster(Vec::new());
+    set_when_in_doubt(&mut state, "ask");
+    apply(&mut state, [schedule("in", vec![send()]), stored("a", "in/x", 1, 1)]);
+    assert!(upload(&state).awaits_run());
+    state
+}
+
+#[test]
+fn a_file_without_a_guard_is_skipped_if_it_goes_before_its_schedule() {
+    for loss in [remove("a", "in/x"), stored("a", "in/x", 2, 1)] {
+        let mut state = unguarded_for_schedule();
+        apply(&mut state, [loss]);
+        assert!(is_skipped(&state) && !upload(&state).awaits_run());
+        assert_eq!(reported(&state), ENDED);
+    }
+}
+
+#[test]
+fn a_file_says_that_its_schedule_has_changed() {
+    let mut state = unguarded_for_schedule();
+    assert!(!state.has_lost_schedule(upload(&state)));
+    apply(&mut state, [schedule("other", vec![send()])]);
+    let reason = transfers::awaited_run(&state, upload(&state)).unwrap();
+    assert!(reason.contains("changed or removed"), "{reason}");
 }
 
 #[test]

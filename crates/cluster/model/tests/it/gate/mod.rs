@@ -15,6 +15,7 @@
 //! | `partial_deliveries` | the state of a file that was overtaken, or has reached only some destinations |
 //! | `parts` | archives whose parts are paid, downloaded or lost one by one |
 //! | `portions` | drawn copies, forms and parts of an archive |
+//! | `publications` | files that overtake each other, or fail, after a step has put them into another account |
 //! | `reconciliation` | the facts that deliveries leave, and their sum for a period |
 //! | `repetitions` | twins, and the consent that their delivery needs |
 //! | `schedules` | runs that deliver several files |
@@ -38,6 +39,7 @@ mod packed;
 mod partial_deliveries;
 mod parts;
 mod portions;
+mod publications;
 pub(crate) mod reconciliation;
 mod repetitions;
 mod schedules;
