@@ -286,13 +286,27 @@ fn picks_amount(source: &RowSource, wanted: &[Wanted], sources: &[RowSource]) ->
     !source.conditions.is_empty() && sums.any(|(_, summed)| summed.span() == source.span())
 }
 
-/// Names a row of CSV whose amount no value has chosen.
+/// Names a row whose amount no value has chosen.
 fn note_omission(rows: &dyn Rows, row: &Row, wanted: &[Wanted], sources: &[RowSource], remarks: &mut RowRemarks) {
     let sums = wanted.iter().zip(sources).filter(|(wanted, _)| wanted.function == Function::Sum);
     let found = sums.clone().filter_map(|(_, source)| source.omission(rows, row)).max();
     if let Some(remark) = found.filter(|_| !sums.clone().any(|(_, source)| source.excludes_on_purpose(rows, row))) {
         remarks.doubts_total |= remark == RowRemark::UnclearType;
         remarks.add(remark, row.position);
+    }
+}
+
+/// Names a record with an amount, if no value reads its type, and no test with `!=` lists it.
+fn note_unknown_record(rows: &dyn Rows, row: &Row, wanted: &[Wanted], sources: &[RowSource], remarks: &mut RowRemarks) {
+    let mut values = wanted.iter().zip(sources);
+    let reads_type = |(wanted, source): (&Wanted, &RowSource)| {
+        source.required_texts().next().is_some() && source.takes(rows, row, false, false, wanted).unwrap_or(false)
+    };
+    if values.clone().any(|(wanted, source)| wanted.function == Function::Sum && source.has_amount(rows, row, wanted))
+        && !values.any(reads_type)
+        && !sources.iter().any(|source| source.excludes_on_purpose(rows, row))
+    {
+        note_omission(rows, row, wanted, sources, remarks);
     }
 }
 
@@ -384,6 +398,8 @@ pub(crate) fn read(
         }
         if is_csv && !is_chosen && role == RowRole::Entry {
             note_omission(&*rows, &row, wanted, sources, remarks);
+        } else if !is_csv && !is_chosen && !is_first && has_row {
+            note_unknown_record(&*rows, &row, wanted, sources, remarks);
         }
         if is_settled {
             break;

@@ -300,3 +300,20 @@ fn an_indented_record_of_a_fixed_length_fails_the_sum() {
     fails(fixed, "a=sum(2-5[1=6])", "60010abc 60500ab", "the value a");
     check(fixed, "", "a=sum(2-5[1=6])", "60010abc        ", "10");
 }
+
+#[test]
+fn a_record_of_an_unknown_type_is_named_if_it_has_an_amount() {
+    for (values, middle, is_named) in [
+        ("a=sum(2-5[1=D])", "X0500", true),
+        ("a=sum(2-5[1=D])", "Xnote", false),
+        ("a=sum(2-5[1=D]),b=sum(2-5[1=X])", "X0500", false),
+        ("a=sum(2-5[1=D]),b=count([1!=H|D|X|T])", "X0500", false),
+        ("a=sum(2-5[1=D]),b=count([1!=H|D|T])", "X0500", true),
+    ] {
+        let file = format!("H2027\nD0100\n{middle}\nT0600\n");
+        let mut remarks = RowRemarks::default();
+        reading(LINES, "", values).read_with_remarks(&mut file.as_bytes(), &mut remarks).unwrap();
+        let expected = is_named.then_some("line 3: has an amount, but no value of the step reads it");
+        assert_eq!(remarks.in_words().as_deref(), expected, "{values}: {middle}");
+    }
+}
