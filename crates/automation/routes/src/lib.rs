@@ -26,7 +26,7 @@
 //! | `send_order` | the events that a `send` to a site with `in_order` waits for |
 //! | `answering` | the template of an answer |
 //! | `fetching` | markers, and the folder for fetched files |
-//! | `rival_fetches` | accounts that take files from each other at a site |
+//! | `rival_fetches`, `rival_runs` | accounts that take files from each other at a site |
 //! | `converting` | the place of `convert` in a route |
 //! | `guarding` | the templates, the cut-off and the order of files of `guard` |
 //! | `schedule`, `firings` | times and missed runs, and the schedules that are due |
@@ -72,6 +72,7 @@ mod receivers;
 mod recipients;
 mod retention;
 mod rival_fetches;
+mod rival_runs;
 mod schedule;
 mod selection;
 mod send_order;
@@ -124,6 +125,7 @@ pub use receivers::{PublishError, receiver_warnings, started_route, unpublished_
 pub use recipients::{THE_OPERATORS, audience_warnings, check_release_of_recipients, is_partner_address};
 pub use retention::{Deletions, deletions, is_deleting_schedule};
 pub use rival_fetches::rival_fetch_warning;
+pub use rival_runs::takes_files_of_others;
 pub use schedule::{Times, repeats_files};
 pub use selection::{SELECTED_MAX, Selection, awaited, matches_any, selected};
 pub use send_order::{SendWait, wait_before_numbering, wait_before_send};

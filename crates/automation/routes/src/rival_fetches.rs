@@ -18,7 +18,7 @@ const PLACES_MAX: usize = 20;
 const ALIASED_SITES_MAX: usize = 200;
 
 /// The `fetch` steps whose stored settings contain one of these texts. The others are not parsed.
-fn fetches(steps: &[Step], texts: &[&str]) -> Vec<FetchStep> {
+pub(crate) fn fetches(steps: &[Step], texts: &[&str]) -> Vec<FetchStep> {
     let has_text = |step: &&Step| match step {
         Step::Action { kind: ActionKind::Fetch, settings } => texts.iter().any(|text| settings.contains(text)),
         _ => false,
@@ -30,11 +30,11 @@ fn fetches(steps: &[Step], texts: &[&str]) -> Vec<FetchStep> {
     parsed.collect()
 }
 
-fn folder_of(step: &FetchStep) -> &str {
+pub(crate) fn folder_of(step: &FetchStep) -> &str {
     step.folder.as_deref().unwrap_or_default().trim_matches('/')
 }
 
-fn differs_by_account(text: &str) -> bool {
+pub(crate) fn differs_by_account(text: &str) -> bool {
     text.contains("{account") || text.contains(PARTNER)
 }
 
@@ -65,7 +65,7 @@ fn list_one_folder(one: &FetchStep, other: &FetchStep) -> bool {
     one.site == other.site && (enters_folder_of(one, other) || enters_folder_of(other, one))
 }
 
-fn removes(step: &FetchStep) -> bool {
+pub(crate) fn removes(step: &FetchStep) -> bool {
     step.deletes || step.move_to.is_some()
 }
 
@@ -167,7 +167,7 @@ fn has_second_copy(state: &State, own: &FetchStep, steps: &[Step], accounts: &[A
             && stored().any(|route| !is_paused(&route.steps) && copies(&route.steps)))
 }
 
-fn compete(one: &FetchStep, other: &FetchStep) -> bool {
+pub(crate) fn compete(one: &FetchStep, other: &FetchStep) -> bool {
     let takes_from = |one, other| takes_files_of(one, other) || takes_marker_of(one, other);
     meet(one, other) && (takes_from(one, other) || takes_from(other, one) || share_names(one, other))
 }
@@ -394,6 +394,33 @@ mod tests {
             let accounts: Vec<_> = owners.map(account).collect();
             let own = steps(&format!("fetch site=bank {settings}"));
             assert_eq!(rival_fetch_warning(&state, &own, &accounts).is_some(), warns, "{settings}");
+        }
+    }
+
+    #[test]
+    fn a_run_finds_the_rival_that_saving_has_missed() {
+        for (stored, running, is_refused) in [
+            ("folder=out", "site=same folder=out deletes", true),
+            ("folder=out", "site=bank folder=out", false),
+            ("folder=out", "site=other folder=out deletes", false),
+            ("folder=out names=*.xml", "site=bank folder=out names=*.csv deletes", false),
+            ("folder={account}", "site=bank folder=partner0 deletes", true),
+            ("folder={account}", "site=bank recursive deletes", true),
+            ("folder={account}", "site=bank folder={account} deletes", false),
+            ("names={account}_*", "site=bank names={account}_* deletes", false),
+            ("folder={partner.dir}/in", "site=bank folder=out/in move_to=done", true),
+            ("folder={partner.dir|upper}", "site=bank folder=OUT deletes", true),
+            ("folder={partner.dir}", "site=bank folder=outer deletes", false),
+        ] {
+            let mut state = fetching(&[stored]);
+            let settings = vec![StoredSetting::Variables(vec!["dir=out".to_owned()])];
+            apply(
+                &mut state,
+                [Command::Partners(PutAccount(PutAccount { settings, ..PutAccount::new(account(0), START_MS) }))],
+            );
+            let step = &fetches(&steps(&format!("fetch {running}")), &[""])[0];
+            assert_eq!(crate::takes_files_of_others(&state, &account(1), step), is_refused, "{stored}, {running}");
+            assert!(!crate::takes_files_of_others(&state, &account(0), step), "{stored}, {running}");
         }
     }
 

@@ -199,6 +199,9 @@ impl Fetching<'_> {
         if !chosen.is_empty() || self.step.move_to == self.move_to || self.step.recursive {
             self.mark_archive().await?;
         }
+        if !chosen.is_empty() {
+            self.check_rivals().await?;
+        }
         Box::pin(self.in_rounds(&session, &chosen, &mut waiting, tally)).await?;
         self.explain_missing(&session, tally).await?;
         // Retries must also fail until the lost files have arrived.
@@ -207,6 +210,23 @@ impl Fetching<'_> {
             self.run.change(removal).await?;
         }
         self.resume_after_recovery(&unlisted, tally).await
+    }
+
+    /// Fails before the step takes a file from another account.
+    async fn check_rivals(&self) -> Result<(), StepFailure> {
+        let step = self.step.clone();
+        let account = self.run.work.event.account.clone();
+        let search = self.run.computed(move |state, _| {
+            Ok(state.parameters.asks_when_in_doubt() && flotilla_routes::takes_files_of_others(state, &account, &step))
+        });
+        if !search.await? {
+            return Ok(());
+        }
+        Err(StepFailure::permanent(format!(
+            "another account fetches the same files from {}, and would miss those that this step removes: \
+             separate the steps with folder, names or exclude, or pause one schedule",
+            self.step.site
+        )))
     }
 
     /// Limits the doubt of a recovery to the files that this run has left out. The files of an `unlisted` folder cannot be named.
