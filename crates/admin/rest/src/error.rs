@@ -213,9 +213,12 @@ fn code_of(rejection: &Rejection) -> Code {
         | R::Transfers(ContentsGone { .. })
         | R::Routes(NoRoute { .. } | NotRouted { .. })
         | R::Partners(FormerAccount { .. })
-        | R::Runs(NoCurrentRoute { .. } | WouldDeliverAgain { .. } | flotilla_model::AlreadyDelivered { .. }) => {
-            Code::WrongState
-        }
+        | R::Runs(
+            NoCurrentRoute { .. }
+            | WouldDeliverAgain { .. }
+            | flotilla_model::AlreadyDelivered { .. }
+            | flotilla_model::OutdatedResults { .. },
+        ) => Code::WrongState,
         R::NoCluster | R::Queue(QueueFull { .. } | QueueBytesFull { .. }) | R::BacklogFull => Code::Unavailable,
         R::Routes(flotilla_model::RouteAwaitsClock { .. }) => Code::Unavailable,
         R::Contents(TooFewReplicas { .. } | TooFewZones { .. }) => Code::Unavailable,

@@ -9,7 +9,9 @@ use crate::{CopyStep, MoveStep, OrderError, RenameStep, StepChange};
 fn delivers_from(route: &Route, folder: &str) -> bool {
     let served = route.selector().map(|selector| selector.folder.as_str()).filter(|served| !served.is_empty());
     let rest = served.and_then(|served| folder.trim_matches('/').strip_prefix(served));
-    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/')) && route.steps.iter().any(Step::passes_file_on)
+    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+        && !routes::is_answer_route(&route.steps)
+        && route.steps.iter().any(Step::passes_file_on)
 }
 
 /// The folder into which the step puts files without starting a route, with the routes of its receivers.

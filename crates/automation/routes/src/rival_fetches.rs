@@ -399,6 +399,7 @@ mod tests {
 
     #[test]
     fn a_run_finds_the_rival_that_saving_has_missed() {
+        let names = ["pay_partner1_7.csv".to_owned()];
         for (stored, running, is_refused) in [
             ("folder=out", "site=same folder=out deletes", true),
             ("folder=out", "site=bank folder=out", false),
@@ -407,7 +408,8 @@ mod tests {
             ("folder={account}", "site=bank folder=partner0 deletes", true),
             ("folder={account}", "site=bank recursive deletes", true),
             ("folder={account}", "site=bank folder={account} deletes", false),
-            ("names={account}_*", "site=bank names={account}_* deletes", false),
+            ("names=*_{account}_*", "site=bank names=*_{account}_* deletes", false),
+            ("names=pay*", "site=bank names=*_{account}_* deletes", true),
             ("folder={partner.dir}/in", "site=bank folder=out/in move_to=done", true),
             ("folder={partner.dir|upper}", "site=bank folder=OUT deletes", true),
             ("folder={partner.dir}", "site=bank folder=outer deletes", false),
@@ -419,8 +421,12 @@ mod tests {
                 [Command::Partners(PutAccount(PutAccount { settings, ..PutAccount::new(account(0), START_MS) }))],
             );
             let step = &fetches(&steps(&format!("fetch {running}")), &[""])[0];
-            assert_eq!(crate::takes_files_of_others(&state, &account(1), step), is_refused, "{stored}, {running}");
-            assert!(!crate::takes_files_of_others(&state, &account(0), step), "{stored}, {running}");
+            assert_eq!(
+                crate::takes_files_of_others(&state, &account(1), step, &names),
+                is_refused,
+                "{stored}, {running}"
+            );
+            assert!(!crate::takes_files_of_others(&state, &account(0), step, &names), "{stored}, {running}");
         }
     }
 

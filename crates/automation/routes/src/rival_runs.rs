@@ -1,11 +1,12 @@
 //! Finds the [rival](crate::rival_fetches) of a `fetch` that is about to remove files. Saving cannot rule one out: its search has limits,
 //! two changes may wait for their approval together, and a variable or a site may change later.
 
-use flotilla_model::{AccountName, Route, State, gate, routes};
+use flotilla_model::{AccountName, Route, State, configuration, gate, routes};
 
 use crate::hazards::is_paused;
 use crate::partner::{PARTNER, value_of};
 use crate::rival_fetches::{compete, differs_by_account, fetches, folder_of, removes};
+use crate::selection::matches_any;
 use crate::{FetchStep, StepChange};
 
 /// The text with the account's plain placeholders filled in. Unlike [`crate::for_partner`], this is cheap enough for all accounts.
@@ -40,6 +41,8 @@ struct RivalSearch<'a> {
     own: FetchStep,
     /// The names of the site.
     sites: Vec<&'a str>,
+    /// The names of the files that the step has chosen.
+    names: &'a [String],
 }
 
 impl RivalSearch<'_> {
@@ -55,26 +58,40 @@ impl RivalSearch<'_> {
         let form = may_meet.then(|| form_for(self.state, other, step)).flatten();
         form.is_some_and(|form| {
             self.sites.contains(&form.site.as_str())
+                && self.may_want_chosen_file(&form)
                 && compete(&self.own, &FetchStep { site: self.own.site.clone(), ..form })
         })
     }
 
+    /// Patterns such as `*_{account}_*` overlap only in theory.
+    fn may_want_chosen_file(&self, other: &FetchStep) -> bool {
+        other.marker.is_some()
+            || other.names.iter().any(|pattern| pattern.contains('{'))
+            || self.names.iter().any(|name| other.names.is_empty() || matches_any(&other.names, name))
+    }
+
+    /// A partner's own schedule replaces a shared one of its name.
+    fn is_run_by(&self, route: &Route, user: &AccountName) -> bool {
+        let state = self.state;
+        state.partners.accounts().get(user).is_some_and(|row| row.enabled)
+            && !routes::rests(state, user, route)
+            && configuration::routes_of_account(state, user).iter().any(|own| own.steps == route.steps)
+    }
+
     fn has_rival_in<'a>(&self, route: &Route, mut users: impl Iterator<Item = &'a AccountName>) -> bool {
         let steps = fetches(&route.steps, &[&self.sites[..], &[PARTNER]].concat());
-        let is_in_use =
-            |user: &AccountName| routes::all_routes_of(self.state, user).any(|own| own.steps == route.steps);
         !steps.is_empty()
-            && users.any(|user| steps.iter().any(|step| self.is_rival(user, step)) && is_in_use(user))
+            && users.any(|user| steps.iter().any(|step| self.is_rival(user, step)) && self.is_run_by(route, user))
             && !is_paused(&route.steps)
     }
 }
 
-/// Whether the step would remove files that another account fetches. Reads all routes and sites.
-pub fn takes_files_of_others(state: &State, account: &AccountName, step: &FetchStep) -> bool {
+/// Whether the step would remove files with these names that another account fetches. Reads all routes and sites.
+pub fn takes_files_of_others(state: &State, account: &AccountName, step: &FetchStep, names: &[String]) -> bool {
     let Some(own) = form_for(state, account, step).filter(removes) else { return false };
     let site = own.site.clone();
     let sites = gate::aliases_of(state, &site).into_iter().chain([site.as_str()]).collect();
-    let search = RivalSearch { state, account, own, sites };
+    let search = RivalSearch { state, account, own, sites, names };
 
     let of_kinds = state.routes.kind_routes().iter().map(|((owner, _), route)| (owner, route));
     let mut of_accounts = of_kinds.chain(state.routes.file_routes().iter());

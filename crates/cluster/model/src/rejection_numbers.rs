@@ -142,6 +142,7 @@ numbered! {
         NameNotAccepted = 159,
         SharedAgain = 188,
         TooManyWaitingFiles = 191,
+        TooOldToFollow = 193,
     }
     Uploads(UploadRejection) {
         NoSuchUpload = 76,
@@ -193,6 +194,7 @@ numbered! {
         PublishLoop = 154,
         TooManyPublications = 155,
         AlreadyDelivered = 192,
+        OutdatedResults = 194,
     }
     Integrations(IntegrationRejection) {
         NoSuchIntegration = 102,

@@ -38,7 +38,10 @@ impl From<Rejection> for Problem {
         let code: &'static Code = match &rejection {
             Rejection::Files(NoSuchFile { .. } | NoSuchFolder { .. }) => &codes::NOT_FOUND,
             Rejection::Files(
-                FolderShared { .. } | flotilla_model::SharedAgain { .. } | flotilla_model::TooManyWaitingFiles { .. },
+                FolderShared { .. }
+                | flotilla_model::SharedAgain { .. }
+                | flotilla_model::TooManyWaitingFiles { .. }
+                | flotilla_model::TooOldToFollow { .. },
             ) => &codes::NO_RIGHT,
             Rejection::Routes(NotRouted { .. }) | Rejection::Files(flotilla_model::NameNotAccepted { .. }) => {
                 &codes::NOT_ROUTED

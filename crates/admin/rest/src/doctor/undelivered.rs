@@ -47,7 +47,7 @@ pub(crate) fn undelivered_files(state: &State, node: NodeId, now_ms: u64) -> Vec
         let remedy = "run 'flotilla transfer list --state awaits-run', and have the partner send the trigger or delete the files";
         findings.push(warning(node, CHECK, detail, Some(remedy)));
     }
-    let stranded = state.transfers.possibly_waiting().rev().filter(|row| state.has_lost_schedule(row));
+    let stranded = state.transfers.values().rev().filter(|row| state.has_lost_schedule(row));
     let stranded: Vec<_> = stranded.collect();
     if !stranded.is_empty() {
         let detail = format!("waiting for a schedule or route that has been changed or removed: {}", named(&stranded));

@@ -65,7 +65,9 @@ impl StepRun<'_> {
             Outcome::PublishedAs { path } => path,
             _ => target_path,
         };
-        Ok(format!("published as {path} of {account}"))
+        let left_out = flotilla_model::gate::left_out(&self.state(), work.event.id, self.index).remove(&0);
+        Ok(left_out
+            .map_or_else(|| format!("published as {path} of {account}"), |reason| format!("not published: {reason}")))
     }
 
     /// Finds a receiver for each file. A file without one holds back no other file, and a retry skips those that are delivered.

@@ -34,6 +34,7 @@ pub(crate) fn record_activity(state: &mut State, rows: &[Activity], now_ms: u64)
             row.at_ms = state.header.clock_ms;
         }
         crate::links::note_download(state, &mut row);
+        crate::outcomes::note_link_download(state, &row);
         if !crate::links::is_by_third_party(state, &row) {
             expectations::count_expected_download(state, &row, now_ms);
         }

@@ -64,4 +64,8 @@ pub enum FileRejection {
          move or delete its files, or smaller folders"
     )]
     TooManyWaitingFiles { folder: FilePath },
+    #[error(
+        "the record of /{path} has left the transfer log, so nothing could report its delivery: upload the file there"
+    )]
+    TooOldToFollow { path: FilePath },
 }

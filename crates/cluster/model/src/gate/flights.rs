@@ -307,6 +307,11 @@ pub(super) fn leave_out(state: &mut State, event: &EventRecord, key: FlightKey, 
     state.gate.flights.insert(key, Flight { stage: FlightStage::LeftOut(reason), ..Flight::default() });
 }
 
+/// Lets a step that publishes the event's own file finish without it, because the `later` version has taken its place.
+pub(crate) fn leave_out_for(state: &mut State, event: &EventRecord, step: u32, later: TransferId) {
+    leave_out(state, event, FlightKey { event: event.id, step, position: 0 }, LeftOut::ReplacedBy(later));
+}
+
 /// The positions of the files that a step has not delivered although it counts them as finished, each with the reason.
 pub fn left_out(state: &State, event: EventId, step: u32) -> BTreeMap<u32, String> {
     let reason = |(key, flight): (&FlightKey, &Flight)| match &flight.stage {

@@ -110,7 +110,7 @@ pub(crate) use downloads::{check_large_folder, follow_download, is_read_back, no
 pub(crate) use expiry::{EXAMINED_PER_TICK, expire};
 pub use fallbacks::is_finished_fallback;
 pub use flights::left_out;
-pub(crate) use flights::{doubt_flights, end_calls, forget_places, note_arrivals, note_send_state};
+pub(crate) use flights::{doubt_flights, end_calls, forget_places, leave_out_for, note_arrivals, note_send_state};
 pub(crate) use late::{LateFacts, LateStanding};
 pub(crate) use later_runs::{
     awaits_other_owner, awaits_owner, awaits_staging, gets_copies, has_gone_beyond_shares, is_awaited_at,

@@ -147,9 +147,14 @@ pub(crate) fn check_name_in_share(
     };
     let is_repetition = is_repetition
         || super::packed_records(state, file).iter().chain([file]).any(may_repeat)
-        || (way == WayIn::Copy && is_unnamed_payment(state, account, from))
-        || is_beyond_record(state, account, from, to, file.transfer);
-    if is_repetition { Err(SharedAgain { path: from.clone() }.into()) } else { Ok(()) }
+        || (way == WayIn::Copy && is_unnamed_payment(state, account, from));
+    if is_repetition {
+        Err(SharedAgain { path: from.clone() }.into())
+    } else if is_beyond_record(state, account, from, to, file.transfer) {
+        Err(crate::TooOldToFollow { path: from.clone() }.into())
+    } else {
+        Ok(())
+    }
 }
 
 /// Whether a member would leave a file to the folder's owner, although no row could show the member what becomes of it.

@@ -39,6 +39,6 @@ pub use mails::{ClosingMail, NotifiedPerson, reported_transfers};
 pub(crate) use mails::{is_closing_mail, note_mail};
 pub(crate) use receivers::{HANDOVERS_MAX, OnwardNews, OnwardWork};
 pub(crate) use settling::{settle, settle_soon};
-pub(crate) use shared_links::{note_link_end, note_links};
+pub(crate) use shared_links::{note_link_download, note_link_end, note_links};
 pub use watch::FileOutcome;
 pub(crate) use watch::{OutcomeKey, OutcomeWatch, watches_of};

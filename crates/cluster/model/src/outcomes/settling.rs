@@ -121,6 +121,7 @@ fn examine(state: &mut State, key: &OutcomeKey, due: &mut VecDeque<OutcomeKey>) 
     }
     forget_missing_runs(state, &mut row);
     let had_answered = row.answers.last_started() == Some(FileOutcome::Accepted);
+    super::shared_links::follow_links(state, &mut row);
     let needs_correction = follow_refusal(state, &mut row);
     let end = final_outcome(state, &row);
     follow_receivers(state, &mut row);
@@ -167,7 +168,12 @@ fn examine(state: &mut State, key: &OutcomeKey, due: &mut VecDeque<OutcomeKey>) 
             && row.succession.senders.is_empty()
             && !row.has_undelivered_handover())
         && !state.history.is_erased_at(&row.account, row.since_ms);
-    let pause_ms = if owes_mail || row.answers.notices.owes_mail() || (owes_answer && row.answers.event.is_none()) {
+    let awaits_record = row.answers.corrections.links.ended_ms.is_some();
+    let pause_ms = if owes_mail
+        || awaits_record
+        || row.answers.notices.owes_mail()
+        || (owes_answer && row.answers.event.is_none())
+    {
         RETRY_MS
     } else if (end.is_none() || row.has_handover(OnwardNews::Open)) && row.work.runs.is_empty() {
         OPEN_PAUSE_MS

@@ -285,10 +285,19 @@ pub(crate) fn note_lost_selections(state: &mut State, run: EventId, files: Vec<T
 impl State {
     /// Records that a link to these files has ended before their download.
     pub(crate) fn note_unused_link(&mut self, mut files: Vec<TransferId>) {
+        files.sort_unstable();
+        files.dedup();
         // The report must not advise a new link for a rejected file.
         files.retain(|file| !self.gate.has_bar(*file));
         if is_recording(self) && !self.transfers.author.as_ref().is_some_and(|author| author.is_rejection) {
             record(self, vec![(files, FactKind::LinkUnused)]);
+        }
+    }
+
+    /// Records that the download through a link has ended after the link itself.
+    pub(crate) fn note_used_link(&mut self, file: TransferId) {
+        if is_recording(self) {
+            record(self, vec![(vec![file], FactKind::LinkUsed)]);
         }
     }
 

@@ -23,6 +23,8 @@ pub struct Exception {
     pub earlier: Option<TransferId>,
     /// Some destination has got the file, possibly by another delivery.
     pub has_arrived: bool,
+    /// Only a part of the file has arrived at this destination.
+    pub is_partial: bool,
     pub values: NamedValues,
 }
 
@@ -30,6 +32,15 @@ impl Exception {
     /// Whether a sender, who sees no destinations, would take this line for the end of a file that has in fact been delivered.
     pub fn misleads_sender(&self) -> bool {
         self.has_arrived && (ExceptionKind::Rejected..=ExceptionKind::Skipped).contains(&self.kind)
+    }
+
+    /// The line in a sender's report. A file with a missing part counts as failed, as in its answer.
+    pub fn for_sender(&self) -> Option<Self> {
+        match (self.misleads_sender(), self.is_partial) {
+            (false, _) => Some(self.clone()),
+            (true, true) => Some(Self { kind: ExceptionKind::Failed, ..self.clone() }),
+            (true, false) => None,
+        }
     }
 }
 

@@ -64,6 +64,8 @@ pub(super) enum FactKind {
     /// A link has ended before its recipient downloaded the file.
     LinkUnused,
     Onward(Box<crate::outcomes::OnwardWork>),
+    /// The download through a link that had ended is on record after all.
+    LinkUsed,
 }
 
 /// A change among the parts of an archive that later runs take one by one.

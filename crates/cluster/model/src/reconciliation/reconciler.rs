@@ -14,7 +14,7 @@ use super::obligation::{Discharge, Obligation};
 use super::old_rows::facts_of;
 use crate::ids::TransferId;
 use crate::names::AccountName;
-use crate::transfers::Transfer;
+use crate::transfers::{Transfer, Undelivered};
 
 /// The number of exceptions that a reconciliation lists.
 pub const EXCEPTIONS_MAX: usize = 10_000;
@@ -141,7 +141,7 @@ impl Reconciler {
         let mut ledger = FileLedger::of(&facts, until_ms);
         ledger.defer_to_receivers(&facts, until_ms);
         self.list_late_refusals(row, &facts, &ledger);
-        self.list_unused_links(row, &facts, &ledger);
+        self.list_unused_links(row, &ledger);
         let contests = self.list_contests(row, &facts, &ledger);
         let is_counted = |one: &&Obligation<'_>| {
             // A needless delivery appears only if an earlier period has shown it as open.
@@ -159,7 +159,7 @@ impl Reconciler {
             self.result.files.count_file(&sums);
         }
         let has_arrived =
-            ledger.obligations.iter().any(|one| one.is_delivered() && one.has_arrival && self.scope.shows(one));
+            ledger.obligations.iter().any(|one| one.has_arrival && !one.is_void() && self.scope.shows(one));
         // A stopped repetition appears in the sender's total only if an earlier period has shown it as open.
         if !counted.iter().all(|one| is_stopped_repetition(&ledger, one) && one.opened_ms >= Some(since_ms)) {
             self.result.by_file.count_once(&counted, has_arrived, since_ms, &sums);
@@ -169,7 +169,9 @@ impl Reconciler {
             self.result.destinations.entry(one.destination.clone()).or_default().count(one, since_ms, &sums);
             if let Some(kind) = one.exception_kind().filter(|_| !contests.iter().any(|contest| contest.overrules(one)))
             {
-                let mut exception = Exception { has_arrived, ..self.exception(row, one, kind) };
+                let has_lost_part = kind == ExceptionKind::Deleted && row.mark() == Some(&Undelivered::PartGone);
+                let is_partial = (one.has_arrival && !has_got_whole_file(&ledger, one.destination)) || has_lost_part;
+                let mut exception = Exception { has_arrived, is_partial, ..self.exception(row, one, kind) };
                 if is_stopped_repetition(&ledger, one) {
                     exception.reason.push_str("; this was a repetition, and the destination has the file");
                 }
@@ -234,14 +236,14 @@ impl Reconciler {
         }
     }
 
-    fn list_unused_links(&mut self, row: &Transfer, facts: &[Fact], ledger: &FileLedger<'_>) {
-        let period = self.scope.since_ms..self.scope.until_ms;
-        for fact in facts.iter().filter(|fact| fact.kind == FactKind::LinkUnused && period.contains(&fact.at_ms)) {
+    fn list_unused_links(&mut self, row: &Transfer, ledger: &FileLedger<'_>) {
+        let since_ms = self.scope.since_ms;
+        for at_ms in row.unused_links(self.scope.until_ms).filter(|at_ms| *at_ms >= since_ms) {
             let linked = ledger.obligations.iter().rfind(|one| *one.destination == Addressee::Links);
             let Some(one) = linked.filter(|one| self.scope.shows(one)) else { continue };
             let reason = "a link has expired or was revoked before the download: resubmit the file for a new link";
             let exception = self.exception(row, one, ExceptionKind::NotDownloaded);
-            self.list(Exception { at_ms: fact.at_ms, reason: reason.to_owned(), decided: None, ..exception });
+            self.list(Exception { at_ms, reason: reason.to_owned(), decided: None, ..exception });
         }
     }
 
@@ -301,6 +303,7 @@ impl Reconciler {
             decided: one.decider.cloned(),
             earlier,
             has_arrived: false,
+            is_partial: false,
             values: row.values_before(self.scope.until_ms, |account| self.scope.sees(account)),
         }
     }
@@ -334,11 +337,13 @@ impl Reconciler {
     }
 }
 
+fn has_got_whole_file(ledger: &FileLedger<'_>, destination: &Addressee) -> bool {
+    ledger.obligations.iter().any(|one| one.destination == destination && one.is_delivered() && one.has_arrival)
+}
+
 fn is_stopped_repetition(ledger: &FileLedger<'_>, one: &Obligation<'_>) -> bool {
-    let is_earlier_arrival =
-        |other: &Obligation<'_>| other.destination == one.destination && other.is_delivered() && other.has_arrival;
     one.is_requested_again
         && !one.is_repetition
         && matches!(one.end, Some((_, Discharge::Ended(..))))
-        && ledger.obligations.iter().any(is_earlier_arrival)
+        && has_got_whole_file(ledger, one.destination)
 }

@@ -187,6 +187,20 @@ impl Transfer {
         ledger.obligations.iter().any(|one| one.is_waiting() && (!has_left || is_part(one.destination)))
     }
 
+    /// The times at which links have ended unused, unless a later download before `until_ms` has made up for one.
+    pub(super) fn unused_links(&self, until_ms: u64) -> impl Iterator<Item = u64> {
+        let mut times = Vec::new();
+        for fact in self.facts().iter().take_while(|fact| fact.at_ms < until_ms) {
+            match fact.kind {
+                FactKind::LinkUnused => times.push(fact.at_ms),
+                FactKind::LinkUsed => _ = times.pop(),
+                _ => {}
+            }
+        }
+        times.dedup();
+        times.into_iter()
+    }
+
     pub(crate) fn last_fact_ms(&self) -> Option<u64> {
         self.facts().last().map(Fact::last_ms)
     }
@@ -228,7 +242,8 @@ impl Transfer {
             FactKind::SideFile(_) | FactKind::HoldMail(_) => {
                 self.facts().len() < FACTS_MAX / 2 && self.facts().iter().all(|known| known.kind != fact.kind)
             }
-            FactKind::LinkUnused => self.facts().len() < FACTS_MAX / 2 && self.facts().last() != Some(fact),
+            FactKind::LinkUnused => self.facts().len() < FACTS_MAX / 2,
+            FactKind::LinkUsed => self.unused_links(u64::MAX).next().is_some(),
             FactKind::Onward(work) => self.news_of(work) != Some(work.news),
             FactKind::Split | FactKind::Contested(_) => self.facts().iter().all(|known| known.kind != fact.kind),
             FactKind::Read(new) => {

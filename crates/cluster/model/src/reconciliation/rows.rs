@@ -174,6 +174,7 @@ impl Transfer {
                 | FactKind::Denied(_)
                 | FactKind::Split
                 | FactKind::LinkUnused
+                | FactKind::LinkUsed
                 | FactKind::Truncated { .. } => true,
             });
             for fact in &mut notes.facts {

@@ -25,11 +25,26 @@ impl State {
         self.transfer(file).map_or_else(|| self.history.open_transfers().contains(&file), Transfer::is_owed)
     }
 
-    /// Whether the file still lies where it began to wait, although no run is going to take it from there any more.
+    /// Whether the undelivered file still lies in its account, although no run is going to take it from there any more.
     pub fn has_lost_schedule(&self, row: &Transfer) -> bool {
-        matches!(row.mark(), Some(Undelivered::AwaitsRun { .. }))
-            && runs::is_in_folder(self, &row.account, &row.path, row.blob)
-            && !gate::is_awaited_at(self, &row.account, &row.path, row.id)
+        if !row.awaits_first_delivery() || self.gate.follows_parts(row.id) {
+            return false;
+        }
+        let account = &row.account;
+        let mut found = BTreeSet::new();
+        for path in known_paths(row) {
+            let Some(file) = self.file(account, path).filter(|file| self.gate.is_contained_in(row.id, file)) else {
+                continue;
+            };
+            if gate::is_awaited_at(self, account, path, row.id) || gate::awaits_other_owner(self, account, path, row.id)
+            {
+                return false;
+            }
+            found.insert(file.blob);
+        }
+        // A row keeps only a few names, so another form of the file may still be awaited.
+        !found.is_empty()
+            && self.gate.contents_of(row.id).all(|blob| found.contains(&blob) || !self.has_live_contents(blob))
     }
 
     /// Whether deleting this name would take an undelivered file from a later run. A download may have taken that run's place.

@@ -168,12 +168,7 @@ fn current_header(state: &State, event: &EventRecord, origin: &DeliveryOrigin) -
     if state.formats().has(crate::Feature::BalancedDays)
         && let Some(changed) = earlier.position(|(former, current)| shapes_files(former) && former != current)
     {
-        let text = format!(
-            "a delivery of files that an earlier version of step {} has made (retry event {} with --step, or discard and resubmit)",
-            changed + 1,
-            run.id
-        );
-        return Err(refusal(event, text));
+        return Err(crate::OutdatedResults { run: run.id, number: changed as u64 + 1 }.into());
     }
     let step = route.steps.get(index).filter(|_| run.route.steps[..index].iter().zip(&route.steps).all(is_kept));
     let all = step.map(Step::destinations).unwrap_or_default().into_iter();

@@ -3,6 +3,7 @@
 use super::publishing::{is_newer, keeps_newer_files};
 use super::{WorkFile, is_collected};
 use crate::files::{Arrival, Entry, FileRecord, NUMBERED_MAX, Routing, WayIn, free_number};
+use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
 use crate::queue::{EventRecord, FileSubject};
@@ -29,7 +30,9 @@ pub(crate) fn publish_file(state: &mut State, command: &PublishFile) -> Result<O
     let next_step = step.map(|(next, _)| next);
     let replaces = matches!(step, Some((_, Step::Publish { replaces: true, .. })))
         && !crate::recovery::has_estimated_number(state, row, transfer, target_path);
-    let keeps_both = legacy::has_folders(state) && !replaces;
+    let later = later_version(state, row, file, command, is_this).filter(|_| replaces && keeps_newer_files(state));
+    // A guarded file is a payment of its own, and no version.
+    let keeps_both = legacy::has_folders(state) && (!replaces || (later.is_some() && state.gate.is_guarded(transfer)));
     // File events can overtake each other. If the existing file arrived later than this one, keep it.
     let mut placed = None;
     let is_to_stay = |there: &FileRecord| there.blob == blob || came_after(state, row, file, there);
@@ -38,7 +41,7 @@ pub(crate) fn publish_file(state: &mut State, command: &PublishFile) -> Result<O
         step.map(|_| name_to_publish(state, row, file, target_account, target_path)).transpose()?.flatten()
     } else {
         let is_there = state.file(target_account, target_path).is_some_and(is_to_stay);
-        (!is_there && !was_published_after(state, row, file, is_this)).then(|| target_path.clone())
+        (!is_there && published_after(state, row, file, is_this).is_none()).then(|| target_path.clone())
     };
     let is_left_out = next_step.is_some_and(|next| !gate::left_out(state, row.id, next - 1).is_empty());
     if let Some(place) = place.filter(|_| !is_left_out) {
@@ -64,6 +67,9 @@ pub(crate) fn publish_file(state: &mut State, command: &PublishFile) -> Result<O
         placed = Some(place);
     } else {
         crate::reconciliation::note_calls(state, row, next_step.unwrap_or(first));
+        if let Some((later, next)) = later.zip(next_step).filter(|_| !keeps_both && !is_left_out) {
+            gate::leave_out_for(state, row, next - 1, later);
+        }
     }
     // Publishing implies that the earlier steps are done. Record that progress, so that if this attempt ends early, the file is not
     // published again after its receiver has removed it.
@@ -134,20 +140,36 @@ pub(crate) fn came_after(state: &State, event: &EventRecord, file: &FileSubject,
     other.transfer > file.transfer && !file.transfer.is_imported() && is_after_event
 }
 
-/// Whether a later version of the file was published before this one. Its receiver may have removed it since.
-fn was_published_after(
+/// The later version that lies at the target, or that its receiver has removed from there.
+fn later_version(
+    state: &State,
+    event: &EventRecord,
+    file: &FileSubject,
+    command: &PublishFile,
+    is_this: impl Fn(&Step) -> bool,
+) -> Option<TransferId> {
+    match state.file(&command.target_account, &command.target_path) {
+        Some(there) if there.blob == file.blob => None,
+        Some(there) if came_after(state, event, file, there) => Some(there.transfer),
+        _ => published_after(state, event, file, is_this),
+    }
+}
+
+/// A later version of the file that was published before this one. Its receiver may have removed it since.
+fn published_after(
     state: &State,
     event: &EventRecord,
     file: &FileSubject,
     is_this: impl Fn(&Step) -> bool,
-) -> bool {
-    let newest = state.file(&event.account, &file.path).filter(|newest| came_after(state, event, file, newest));
-    let Some(later) = newest.and_then(|newest| state.transfers.get(&newest.transfer)) else { return false };
-    match later.event.and_then(|later| state.queue.events().get(&later)) {
+) -> Option<TransferId> {
+    let newest = state.file(&event.account, &file.path).filter(|newest| came_after(state, event, file, newest))?;
+    let later = state.transfers.get(&newest.transfer)?;
+    let is_published = match later.event.and_then(|later| state.queue.events().get(&later)) {
         Some(later) => later.route.steps.iter().take(later.next_step as usize).any(is_this),
         None => {
             let is_publication = |step: &StepReport| step.kind == "publish";
             later.state == TransferState::Processed && later.steps.iter().any(is_publication)
         }
-    }
+    };
+    is_published.then_some(later.id)
 }

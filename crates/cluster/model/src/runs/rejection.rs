@@ -27,7 +27,12 @@ pub enum RunRejection {
     #[error("a file can start the route of a receiver at most {limit} times: check these routes for a loop")]
     TooManyPublications { limit: u64 },
     #[error(
-        "event {event} has already delivered its file to {destination}: leave that destination out, or resubmit the transfer"
+        "event {event} has already delivered its file, or a part of it, to {destination}: leave that destination out, retry with the current route to send only the rest, or resubmit the transfer to send everything again"
     )]
     AlreadyDelivered { event: EventId, destination: String },
+    #[error(
+        "the files of event {run} were made by an earlier version of step {number}: retry that event with --step, \
+         giving the current steps and only the destinations that lack the files"
+    )]
+    OutdatedResults { run: EventId, number: u64 },
 }

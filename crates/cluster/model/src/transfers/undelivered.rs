@@ -268,6 +268,9 @@ pub fn undelivered_kinds(state: &State) -> impl Fn(&Transfer) -> Option<Undelive
 
 /// Like [`Transfer::awaited_run`], with another reason if the file is gone.
 pub fn awaited_run(state: &State, row: &Transfer) -> Option<&'static str> {
+    if state.has_lost_schedule(row) {
+        return Some("the schedule or route that was going to take the file has been changed or removed");
+    }
     // Steps may have replaced the contents of such a file.
     if row.mark().is_none() {
         return row.awaits_run().then(|| {
@@ -279,12 +282,10 @@ pub fn awaited_run(state: &State, row: &Transfer) -> Option<&'static str> {
         });
     }
     let reason = row.awaited_run()?;
-    Some(if !state.has_live_contents(row.blob) {
-        "the file was replaced or deleted before a run took it"
-    } else if state.has_lost_schedule(row) {
-        "the schedule or route that was going to take the file has been changed or removed"
-    } else {
+    Some(if state.has_live_contents(row.blob) {
         reason
+    } else {
+        "the file was replaced or deleted before a run took it"
     })
 }
 

@@ -342,7 +342,7 @@ fn a_retry_with_other_steps_leaves_out_the_destination_that_has_the_file() {
     let mut state = half_delivered();
     set_when_in_doubt(&mut state, "ask");
     let again = EventAction::Retry { steps: Some(vec![send(r#""sites":["three","two"]"#)]) };
-    assert!(refusal(&mut state, RUN, again).contains("already delivered its file to two"));
+    assert!(refusal(&mut state, RUN, again).contains("or a part of it, to two"));
     assert_eq!(states(&state), ["blocked", "dead", "ended"]);
 
     apply(&mut state, [operate(RUN, EventAction::Retry { steps: Some(vec![send(r#""site":"three""#)]) })]);

@@ -400,11 +400,32 @@ fn a_file_is_answered_as_failed_once_all_its_links_have_ended_unused() {
         file: Some(Box::new(ActivityFile { contents, start: 0, link: Some(through) })),
         ..crate::activity::downloaded("a", "x", 2, CREATED_MS)
     };
-    apply(&mut used, [RecordActivity { rows: vec![download], now_ms: CREATED_MS }.into()]);
+    let download: Command = RecordActivity { rows: vec![download], now_ms: CREATED_MS }.into();
+    apply(&mut used, [download.clone()]);
+
+    for (delay_ms, expected) in [(2_000, None), (60_000, Some(Accepted))] {
+        let mut late = state.clone();
+        apply(&mut late, [RevokeGrant { id: second }.into()]);
+        passes(&mut late, delay_ms);
+        apply(&mut late, [download.clone()]);
+        for event in claimed(&mut late, 1, 8) {
+            ended(&mut late, event, WorkEnd::Done);
+        }
+        assert_eq!(outcomes(&late), Vec::from_iter(expected));
+        let sample = crate::snapshots::golden_state("snapshot-v43-used-link.bin", &late);
+        for state in [late, sample] {
+            assert_eq!(
+                crate::gate::reconciliation::so_far(&state).exceptions.len(),
+                1,
+                "only the first link is unused"
+            );
+        }
+    }
 
     let sample = crate::snapshots::golden_state("snapshot-v43-running-link.bin", &state);
     for (mut state, expected) in [(state, Some(Failed)), (sample, Some(Failed)), (used, None)] {
         passes(&mut state, DAY_MS);
+        passes(&mut state, 10_000);
         assert_eq!(outcomes(&state), Vec::from_iter(expected));
     }
 }

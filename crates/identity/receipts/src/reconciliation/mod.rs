@@ -78,8 +78,11 @@ impl Records<'_> {
                 return Err(ReconcileError::unknown("destination", &destination.to_string()));
             }
         }
-        let shown = found.exceptions.iter().filter(|one| reader.is_staff() || !one.misleads_sender());
-        let mut exceptions: Vec<_> = shown.map(|one| disclosure.exception(one)).collect();
+        let shown = found
+            .exceptions
+            .iter()
+            .filter_map(|one| if reader.is_staff() { Some(one.clone()) } else { one.for_sender() });
+        let mut exceptions: Vec<_> = shown.map(|one| disclosure.exception(&one)).collect();
         let total = if reader.is_staff() {
             EquationView { holds: found.total.holds(), ..disclosure.equation(&found.reported_total()) }
         } else {

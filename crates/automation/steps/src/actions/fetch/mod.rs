@@ -200,7 +200,7 @@ impl Fetching<'_> {
             self.mark_archive().await?;
         }
         if !chosen.is_empty() {
-            self.check_rivals().await?;
+            self.check_rivals(&chosen).await?;
         }
         Box::pin(self.in_rounds(&session, &chosen, &mut waiting, tally)).await?;
         self.explain_missing(&session, tally).await?;
@@ -213,11 +213,14 @@ impl Fetching<'_> {
     }
 
     /// Fails before the step takes a file from another account.
-    async fn check_rivals(&self) -> Result<(), StepFailure> {
+    async fn check_rivals(&self, chosen: &[Chosen]) -> Result<(), StepFailure> {
+        let name_of = |one: &Chosen| one.file.path.rsplit('/').next().unwrap_or_default().to_owned();
+        let names: Vec<_> = chosen.iter().map(name_of).collect();
         let step = self.step.clone();
         let account = self.run.work.event.account.clone();
         let search = self.run.computed(move |state, _| {
-            Ok(state.parameters.asks_when_in_doubt() && flotilla_routes::takes_files_of_others(state, &account, &step))
+            Ok(state.parameters.asks_when_in_doubt()
+                && flotilla_routes::takes_files_of_others(state, &account, &step, &names))
         });
         if !search.await? {
             return Ok(());

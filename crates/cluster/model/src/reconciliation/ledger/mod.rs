@@ -90,7 +90,11 @@ impl<'a> FileLedger<'a> {
                 }
             }
             FactKind::Ended(closure) => self.close(fact, closure),
-            FactKind::SideFile(_) | FactKind::HoldMail(_) | FactKind::Contested(_) | FactKind::LinkUnused => {}
+            FactKind::SideFile(_)
+            | FactKind::HoldMail(_)
+            | FactKind::Contested(_)
+            | FactKind::LinkUnused
+            | FactKind::LinkUsed => {}
             FactKind::TwinRefused(refused) => self.forget_twin(refused),
             FactKind::Readable => self.note_readable(fact),
             FactKind::Downloaded => {

@@ -359,7 +359,7 @@ fn a_member_leaves_no_file_to_the_owner_whose_row_is_gone() {
     apply(&mut state, [set("TransferLog.maxRecords", 1), stored("b", "tmp/x", 1, 1)]);
     apply(&mut state, (2..6).map(|blob| stored("b", "tmp/other", blob, 1)));
 
-    assert_eq!(state.apply(&relocate("b", "tmp/x", "payments/x")), Err(SharedAgain { path: path("tmp/x") }.into()));
+    assert_eq!(state.apply(&relocate("b", "tmp/x", "payments/x")), Err(TooOldToFollow { path: path("tmp/x") }.into()));
     apply(&mut state, [relocate("b", "tmp/other", "payments/x")]);
 }
 
@@ -384,11 +384,16 @@ fn a_file_without_a_guard_is_skipped_if_it_goes_before_its_schedule() {
 
 #[test]
 fn a_file_says_that_its_schedule_has_changed() {
-    let mut state = unguarded_for_schedule();
-    assert!(!state.has_lost_schedule(upload(&state)));
-    apply(&mut state, [schedule("other", vec![send()])]);
-    let reason = transfers::awaited_run(&state, upload(&state)).unwrap();
-    assert!(reason.contains("changed or removed"), "{reason}");
+    let mut guarded = cluster(vec![action(ActionKind::Guard)]);
+    apply(&mut guarded, [schedule("", vec![send()])]);
+    let id = payment(&mut guarded, 1);
+    ended(&mut guarded, id, WorkEnd::Done);
+    for mut state in [unguarded_for_schedule(), guarded] {
+        assert!(!state.has_lost_schedule(upload(&state)));
+        apply(&mut state, [schedule("other", vec![send()])]);
+        let reason = transfers::awaited_run(&state, upload(&state)).unwrap();
+        assert!(reason.contains("changed or removed"), "{reason}");
+    }
 }
 
 #[test]

@@ -255,5 +255,7 @@ fn the_report_of_a_sender_follows_each_of_many_files_that_its_receiver_gets() {
     holds(&mut state, last, "large");
     apply(&mut state, [reject(last, 1)]);
     assert!(!report(&state).has_open() && report(&state).balances());
-    assert_eq!(report(&state).exceptions[0].kind.name(), "rejected");
+    let listed = &report(&state).exceptions[0];
+    assert_eq!([listed.kind.name(), listed.for_sender().unwrap().kind.name()], ["rejected", "failed"]);
+    assert_eq!(report(&state).by_file.delivered_once.count, 1);
 }

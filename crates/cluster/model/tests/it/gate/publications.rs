@@ -35,6 +35,27 @@ fn an_older_file_replaces_no_newer_one_that_was_downloaded() {
 }
 
 #[test]
+fn an_overtaken_file_is_skipped_unless_it_is_a_payment() {
+    let replacing = Step::Publish { account: name("b"), folder: String::new(), replaces: true };
+    for is_guarded in [false, true] {
+        let steps = if is_guarded { guarded_with(replacing.clone()) } else { vec![replacing.clone()] };
+        let mut state = cluster(steps);
+        let [older, newer] = [1, 2].map(|blob| {
+            let id = arrives(&mut state, "x", blob);
+            if is_guarded {
+                change(&mut state, id, RunChange::Guard(Box::new(with_id(&blob.to_string()))));
+            }
+            id
+        });
+        assert!(deliver(&mut state, newer) && deliver(&mut state, older));
+
+        let blobs = ["x", "x (2)"].map(|file| state.file(&name("b"), &path(file)).map(|row| row.blob));
+        assert_eq!(blobs, [Some(BlobId(2)), is_guarded.then_some(BlobId(1))]);
+        assert_eq!(state.undelivered(upload(&state)).is_some(), !is_guarded);
+    }
+}
+
+#[test]
 fn a_failed_file_says_that_another_account_has_it() {
     let mut state = cluster(vec![step(ActionKind::Copy, r#""account":"b""#), send()]);
     let id = arrives(&mut state, "x", 1);
