@@ -34,7 +34,7 @@ pub struct TransferView {
     /// Whether a person has rejected the file. `state` then shows a failure.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_rejected: bool,
-    /// The sites that have got the file although it has failed, was rejected or is held.
+    /// The sites, and the kinds of other destinations, that have got the file although it has failed, was rejected or is held.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub delivered_to: Vec<String>,
     /// Set if nothing is going to deliver the file, whatever its `state`: `no-route`, `temporary-name` or `delivery-skipped`.
