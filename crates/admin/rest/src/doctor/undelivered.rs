@@ -64,10 +64,10 @@ fn crowded_accounts(state: &State, node: NodeId) -> Option<Finding> {
         transfers::accounts_with_too_many_waiting_files(state).take(NAMED_MAX).map(|name| name.as_str()).collect();
     let omitted: usize = transfers::omitted_waiting_files(state).map(|(_, count)| count).sum();
     let detail = format!(
-        "too many files wait, such as those of {}; waiting files that the lists and their counts leave out: {omitted}",
+        "too many files wait, such as those of {}; waiting files that the counts leave out: {omitted}",
         crowded.join(", ")
     );
-    let remedy = "look into the folders of these accounts, and have the waiting files renamed or deleted";
+    let remedy = "run 'flotilla transfer list --state undelivered', and have the waiting files renamed or deleted";
     (!crowded.is_empty()).then(|| warning(node, CHECK, detail, Some(remedy)))
 }
 

@@ -159,10 +159,21 @@ pub(crate) fn check_name_in_share(
 
 /// Whether a member would leave a file to the folder's owner, although no row could show the member what becomes of it.
 fn is_beyond_record(state: &State, account: &AccountName, from: &FilePath, to: &FilePath, file: TransferId) -> bool {
+    state.transfer(file).is_none() && begins_to_await_owner(state, account, from, to, file)
+}
+
+/// Whether the new name brings a file that was at rest within the reach of another account's run, in a cluster that asks when in doubt.
+fn begins_to_await_owner(
+    state: &State,
+    account: &AccountName,
+    from: &FilePath,
+    to: &FilePath,
+    file: TransferId,
+) -> bool {
     state.parameters.asks_when_in_doubt()
-        && state.transfer(file).is_none()
-        && state.share_around(account, from).is_none()
         && super::awaits_other_owner(state, account, to, file)
+        && !super::awaits_other_owner(state, account, from, file)
+        && (state.share_around(account, from).is_none() || !has_entered_share(state, file))
 }
 
 /// Whether the path is a temporary name in a share, which would become readable as soon as a copy has passed a guard.
@@ -182,12 +193,11 @@ pub(crate) fn check_large_folder_in_share(
     folder: &Folder,
 ) -> Result<(), Rejection> {
     let is_left_to_owner = |(rest, file): (String, &FileRecord)| {
-        FilePath::parse(&format!("{to}/{rest}"))
-            .is_ok_and(|to| super::awaits_other_owner(state, account, &to, file.transfer))
+        let [from, to] = [from, to].map(|top| FilePath::parse(&format!("{top}/{rest}")).ok());
+        from.zip(to).is_some_and(|(from, to)| begins_to_await_owner(state, account, &from, &to, file.transfer))
     };
-    let enters_share = state.share_around(account, to).is_some() && state.share_around(account, from).is_none();
     let mut files = Walk::of(folder).files().take(state.limits.run_files);
-    if enters_share && state.parameters.asks_when_in_doubt() && files.any(is_left_to_owner) {
+    if state.share_around(account, to).is_some() && files.any(is_left_to_owner) {
         return Err(crate::TooManyWaitingFiles { folder: from.clone() }.into());
     }
 

@@ -353,14 +353,17 @@ fn a_folder_that_is_too_large_to_examine_stays_while_a_payment_waits_in_it() {
 
 #[test]
 fn a_member_leaves_no_file_to_the_owner_whose_row_is_gone() {
-    let mut state = sharing(Vec::new());
-    set_when_in_doubt(&mut state, "ask");
-    apply(&mut state, [schedule("out", guarded_with(send())), route("b", "file.received", Vec::new())]);
-    apply(&mut state, [set("TransferLog.maxRecords", 1), stored("b", "tmp/x", 1, 1)]);
-    apply(&mut state, (2..6).map(|blob| stored("b", "tmp/other", blob, 1)));
+    for (old, is_refused) in [("tmp/x", true), ("payments/drafts/x", true), ("payments/pay/y", false)] {
+        let mut state = sharing(Vec::new());
+        set_when_in_doubt(&mut state, "ask");
+        apply(&mut state, [schedule("out/pay", guarded_with(send())), route("b", "file.received", Vec::new())]);
+        apply(&mut state, [set("TransferLog.maxRecords", 1), stored("b", old, 1, 1)]);
+        apply(&mut state, (2..6).map(|blob| stored("b", "tmp/other", blob, 1)));
 
-    assert_eq!(state.apply(&relocate("b", "tmp/x", "payments/x")), Err(TooOldToFollow { path: path("tmp/x") }.into()));
-    apply(&mut state, [relocate("b", "tmp/other", "payments/x")]);
+        let refusal = state.apply(&relocate("b", old, "payments/pay/x")).err();
+        assert_eq!(refusal, is_refused.then(|| TooOldToFollow { path: path(old) }.into()));
+        apply(&mut state, [relocate("b", "tmp/other", "payments/pay/other")]);
+    }
 }
 
 /// A file without a guard waits for its schedule.
