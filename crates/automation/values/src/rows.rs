@@ -396,10 +396,9 @@ pub(crate) fn read(
             }
             is_settled &= source.wants_only_first() || wanted.is_settled(tally);
         }
-        if is_csv && !is_chosen && role == RowRole::Entry {
-            note_omission(&*rows, &row, wanted, sources, remarks);
-        } else if !is_csv && !is_chosen && !is_first && has_row {
-            note_unknown_record(&*rows, &row, wanted, sources, remarks);
+        if !is_chosen && role == RowRole::Entry && (is_csv || (!is_first && has_row)) {
+            let note = if is_csv { note_omission } else { note_unknown_record };
+            note(&*rows, &row, wanted, sources, remarks);
         }
         if is_settled {
             break;
