@@ -203,11 +203,17 @@ impl Planner<'_> {
         self.item(LateKey::Link(id), 0, &grant.account, files.first()?.file.path.as_str(), draft)
     }
 
-    /// Names a link that an operator of the new site could renew, although a person has revoked it at the old site.
+    /// Names a link that an operator of the new site could renew or has renewed, although a person has revoked it at the old site.
     fn revoked_link(&self, id: GrantId, grant: &Grant) -> Option<LateItem> {
         let is_revoked = matches!(grant.end, Some((GrantEnd::Revoked, _)));
-        let own = self.sites.new.grants.get(&id).filter(|own| is_revoked && own.keeps_contents())?;
+        let grants = &self.sites.new.grants;
+        let renewal = |former: &GrantId| match grants.get(former)?.end {
+            Some((GrantEnd::Renewed(next), _)) => Some(next),
+            _ => None,
+        };
+        let current = std::iter::successors(Some(id).filter(|_| is_revoked), renewal).last()?;
+        let own = grants.get(&current).filter(|own| own.keeps_contents())?;
         let path = own.link()?.files().first()?.file.path.as_str();
-        self.item(LateKey::Link(id), 0, &own.account, path, || Err(Omission::RevokedLate(id)))
+        self.item(LateKey::Link(id), 0, &own.account, path, || Err(Omission::RevokedLate(current)))
     }
 }

@@ -32,13 +32,16 @@ impl OldSiteState {
         let changed: BTreeSet<&str> = late_rows.map(|row| row.subject.as_str()).collect();
         let mut found = Vec::new();
 
-        for row in new.partners.accounts().values().filter(|row| row.enabled && row.created_ms <= left_ms) {
+        let logins = new.partners.accounts().values().chain(new.partners.further_logins().values());
+        for row in logins.filter(|row| row.enabled && row.created_ms <= left_ms) {
             let name = &row.name;
-            let Some(late) = old.partners.accounts().get(name).filter(|late| late.enabled) else {
-                found.push(format!("account {name}"));
+            let account = new.partners.account_of(name);
+            let Some(late) = old.partners.login_row(name).filter(|late| late.enabled) else {
+                found.push(format!("{} {name}", if account == name { "account" } else { "login" }));
                 continue;
             };
-            if late.password != row.password && changed.contains(name.as_str()) {
+            if late.password != row.password && (changed.contains(name.as_str()) || changed.contains(account.as_str()))
+            {
                 found.push(format!("password of {name}"));
             }
             let keys = new.partners.ssh_keys_of(name).filter(|key| key.added_ms <= left_ms);

@@ -290,6 +290,17 @@ fn an_account_that_the_old_site_has_disabled_is_named_and_its_restored_payment_w
 }
 
 #[test]
+fn a_further_login_that_the_old_site_has_removed_is_named() {
+    let mut state = payments();
+    apply(&mut state, [PutAccount(crate::partner_logins::put("a", "erp")).into()]);
+    let mut sites = Sites::parting_at(state, &[]);
+    apply(&mut sites.old, [RemoveLogin { account: name("a"), name: name("erp") }.into()]);
+    let mut report = recovery::report_after_late_files(&sites.new, 0);
+    sites.old_site().report_withdrawals(&sites.new, &mut report);
+    assert!(report.consequences.iter().any(|one| one.text.ends_with("here: login erp")), "{report:?}");
+}
+
+#[test]
 fn a_restored_payment_waits_if_the_old_site_has_paused_its_lane() {
     let mut sites = Sites::parting_at(payments(), &[]);
     upload(&mut sites.old, "a", "pay", 1, 1);

@@ -76,6 +76,25 @@ fn a_file_that_only_a_late_link_holds_comes_back_with_a_suspended_link() {
 }
 
 #[test]
+fn a_link_that_the_old_site_has_revoked_is_named_also_after_its_renewal() {
+    let mut state = crate::links::cluster(vec![action(ActionKind::Share)]);
+    let event = arrives(&mut state, "statement", 2);
+    let recipients = vec!["ann@example.org".to_owned()];
+    change(&mut state, event, RunChange::Share { recipients, terms: Box::new(crate::links::terms()) });
+    ended(&mut state, event, WorkEnd::Done);
+    let id = *state.grants.last().unwrap().0;
+    let mut sites = Sites::parting_at(state, &[]);
+    apply(&mut sites.old, [RevokeGrant { id }.into()]);
+    apply(&mut sites.new, [RenewLinks { ids: vec![id], now_ms: CREATED_MS }.into()]);
+    let is_named = |sites: &mut Sites| sites.restore().omitted.contains(&"statement".to_owned());
+    assert!(is_named(&mut sites));
+
+    let id = *sites.new.grants.last().unwrap().0;
+    apply(&mut sites.new, [RevokeGrant { id }.into()]);
+    assert!(!is_named(&mut sites));
+}
+
+#[test]
 fn a_run_past_its_scan_is_held_if_only_the_old_site_has_refused_its_file() {
     let mut state = payments();
     apply(&mut state, [hold("a")]);
