@@ -94,35 +94,6 @@ fn check_start_options(files: &dyn HostFiles) -> Result<(), Obstacle> {
     Ok(())
 }
 
-/// Finds a saved rule for a port of sshd that names a source address. A copy of the host may lack these files.
-fn check_firewall(files: &dyn HostFiles, config: &Config) -> Result<(), Obstacle> {
-    const SAVED_RULES: [&str; 7] = [
-        "/etc/iptables/rules.v4",
-        "/etc/iptables/rules.v6",
-        "/etc/sysconfig/iptables",
-        "/etc/sysconfig/ip6tables",
-        "/etc/nftables.conf",
-        "/etc/ufw/user.rules",
-        "/etc/ufw/user6.rules",
-    ];
-    let addresses = config.directives().filter(|one| ["port", "listenaddress"].contains(&one.keyword.as_str()));
-    let named = addresses.filter_map(|one| one.words.first()?.rsplit(':').next());
-    let ports: Vec<_> = named.chain(["22", "ssh"]).collect();
-    let limits_ssh = |line: &str| {
-        let has = |wanted: &[&str]| line.split([' ', '\t', ',', '{', '}']).any(|word| wanted.contains(&word));
-        host::is_rule(line)
-            && has(&ports)
-            && !has(&["FORWARD", "OUTPUT"])
-            && has(&["-s", "--source", "saddr", "--match-set"])
-    };
-    for path in SAVED_RULES {
-        if host::read(files, path).ok().flatten().is_some_and(|text| text.lines().any(limits_ssh)) {
-            return undecided(format!("{path} limits the addresses that reach sshd: give the accounts these networks"));
-        }
-    }
-    Ok(())
-}
-
 /// Flags without a value may precede the letter, as in `-Df`.
 fn is_configuring_option(word: &str) -> bool {
     let letters =
@@ -137,7 +108,7 @@ impl<'a> HostConditions<'a> {
             check_nologin(files),
             check_name_service(files),
             check_start_options(files),
-            check_firewall(files, config),
+            super::firewall::check(files, config),
         ];
         doubts.extend(checks.into_iter().filter_map(Result::err).map(|obstacle| obstacle.to_string()));
         let pam = config.is_on("usepam").then(|| PamStacks::read(files, "sshd"));

@@ -25,6 +25,8 @@ pub struct HostEntry {
     pub has_acl: bool,
     /// The folder gives an access control list to each new entry.
     pub has_default_acl: bool,
+    /// `chattr` has set `i` or `a`.
+    pub is_immutable: bool,
 }
 
 /// Paths are absolute paths on the old host, without `..` or a link among their folders. The root is the empty text.

@@ -8,6 +8,7 @@
 //! | `settings` | the values that apply to a user at an address |
 //! | `access` | the addresses and methods with which a user can log in |
 //! | `conditions` | the conditions of a login outside `sshd_config` |
+//! | `firewall` | saved rules of a firewall |
 //! | `access_lists` | `hosts.allow`, `hosts.deny` and `access.conf` |
 //! | `pam` | PAM's stacks |
 //! | `sftp_command` | the arguments of the SFTP server |
@@ -24,6 +25,7 @@ mod access_lists;
 mod conditions;
 mod config;
 mod credentials;
+mod firewall;
 mod folders;
 mod ftp_servers;
 mod host;

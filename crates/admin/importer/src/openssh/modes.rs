@@ -94,7 +94,7 @@ impl ModeSurvey<'_> {
         rights.retain(|right| match *right {
             "list" => folder.allows(user, READ | EXECUTE),
             "read" => folder.allows(user, EXECUTE),
-            _ => folder.allows(user, WRITE | EXECUTE) && !self.mounts.is_read_only(at),
+            _ => folder.allows(user, WRITE | EXECUTE) && !folder.is_immutable && !self.mounts.is_read_only(at),
         });
         for (path, child) in children {
             let is_file = child.kind == HostEntryKind::File;
@@ -110,7 +110,7 @@ impl ModeSurvey<'_> {
                 // Linux may also refuse to overwrite such a file, whatever its mode.
                 rights.retain(|right| matches!(*right, "list" | "read"));
             }
-            if is_file && self.mounts.is_read_only(path) {
+            if child.is_immutable || (is_file && self.mounts.is_read_only(path)) {
                 rights.retain(|right| matches!(*right, "list" | "read"));
             }
             if rights.len() < count && !path.contains("/.ssh/") {

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use flotilla_importer::openssh::{HostEntry, HostEntryKind, HostFiles, read_host_file};
 use flotilla_sites::{has_acl, has_default_acl};
-use rustix::fs::{Mode, OFlags};
+use rustix::fs::{AtFlags, CWD, Mode, OFlags, StatxAttributes, StatxFlags};
 
 use crate::exit::{USAGE, coded};
 
@@ -57,6 +57,11 @@ impl HostFolder {
     }
 }
 
+fn is_immutable(path: &Path) -> bool {
+    let found = rustix::fs::statx(CWD, path, AtFlags::SYMLINK_NOFOLLOW, StatxFlags::empty());
+    found.is_ok_and(|found| found.stx_attributes.intersects(StatxAttributes::IMMUTABLE | StatxAttributes::APPEND))
+}
+
 fn text_of(name: OsString) -> io::Result<String> {
     name.into_string().map_err(|name| io::Error::other(format!("the name {name:?} is not UTF-8")))
 }
@@ -81,6 +86,7 @@ impl HostFiles for HostFolder {
             mode: found.mode(),
             has_acl: has_acl(&path),
             has_default_acl: found.is_dir() && has_default_acl(&path),
+            is_immutable: is_immutable(&path),
         }))
     }
 

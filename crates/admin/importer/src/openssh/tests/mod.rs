@@ -45,6 +45,7 @@ impl HostFiles for Host {
             mode,
             has_acl: path.ends_with(".acl"),
             has_default_acl: path.ends_with(".default"),
+            is_immutable: path.ends_with(".immutable"),
         }))
     }
 

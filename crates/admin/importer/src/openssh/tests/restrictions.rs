@@ -33,6 +33,9 @@ fn unknown_conditions_disable_the_account() {
         ("/etc/systemd/system/ssh.service.d/a.conf", "ExecStart=/usr/sbin/sshd -Df /other", "with -o or -f"),
         ("/lib/systemd/system/ssh.service", "ExecStart=/usr/sbin/sshd -D -o DenyUsers=ann", "with -o or -f"),
         ("/etc/iptables/rules.v4", "-A INPUT -s 192.0.2.0/24 -p tcp --dport 22 -j ACCEPT", "reach sshd"),
+        ("/etc/sysconfig/iptables", "-A INPUT -s 192.0.2.0/24 -j PARTNERS", "reach sshd"),
+        ("/etc/firewalld/zones/partners.xml", "<zone><source address=\"192.0.2.0/24\"/></zone>", "reach sshd"),
+        ("/etc/nftables.conf", "->gone", "cannot read /etc/nftables.conf"),
         ("/etc/hosts.deny", "sshd: .example.org\n", "rule 1 of /etc/hosts.deny"),
         ("/etc/hosts.deny", "->hosts.deny", "more than 40 links"),
         ("/etc/hosts.allow", "ALL: ALL: aclexec /bin/check\n", "hosts.allow"),
@@ -45,6 +48,21 @@ fn unknown_conditions_disable_the_account() {
     ] {
         assert_blocked(&Host::new().with(path, text), "UsePAM yes", reason);
     }
+}
+
+#[test]
+fn firewall_rules_are_found_in_included_files_unless_they_concern_other_ports() {
+    let host =
+        |rule: &str| Host::new().with("/etc/nftables.conf", "include \"nft/*.nft\"").with("/etc/nft/a.nft", rule);
+    assert_blocked(&host("ip saddr 192.0.2.0/24 tcp dport 22 accept"), "UsePAM yes", "/etc/nft/a.nft may limit");
+    let (_, finding) = host("ip saddr 192.0.2.0/24 tcp dport 5432 accept").ann("UsePAM yes");
+    assert!(!finding.contains("reach sshd"), "{finding}");
+}
+
+#[test]
+fn an_immutable_file_takes_the_rights_to_change_its_folder() {
+    let (ann, _) = Host::new().with("/home/ann/kept.immutable", "").ann("");
+    assert_eq!(ann["rights"][0], json!({"folder": "", "rights": ["list", "read"]}));
 }
 
 #[test]
