@@ -277,6 +277,10 @@ impl Session {
         let entries = self.link().await?.protocol().entries(folder).await?;
         let entries = self.without_foreign(folder, entries).await?;
         listing.folders = listing.add(folder, entries, true);
+        if !listing.possibly_unreadable.is_empty() {
+            let why = "the site lists nothing here, as it does for a folder that it may not read";
+            listing.leave_out(folder, true, SiteError::Refused(why.to_owned()));
+        }
         listing.files.iter_mut().for_each(|file| self.drop_ignored_time(file));
         listing.sort();
         Ok(listing)

@@ -201,6 +201,7 @@ async fn an_empty_listing_without_mlsd_does_not_prove_that_the_folder_is_readabl
     fs::create_dir(server.root.join("empty"))?;
     assert!(session.check_use(&usage).await?.is_some_and(|text| text.contains("whether the folder is readable")));
     assert_eq!(session.listing("empty", false).await?.possibly_unreadable, ["empty"]);
+    assert_eq!(session.one_level("empty").await?.left_out[0].path, "empty");
     fs::write(server.root.join("empty/a"), "1")?;
     assert_eq!(session.check_use(&usage).await?, None);
 
