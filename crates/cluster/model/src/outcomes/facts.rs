@@ -15,7 +15,7 @@ use crate::runs::{self, Deliveries, WorkFile};
 use crate::state::State;
 use crate::{gate, holds, transfers};
 
-/// An archive may leave thousands of entries for a schedule. Its latest ones stand for the rest.
+/// An archive may leave thousands of entries for a schedule. The latest ones in each account stand for the rest.
 const PLACES_MAX: usize = 16;
 
 /// The run, if it is that of a clean-up.
@@ -99,7 +99,11 @@ fn note_own_place(state: &mut State, one: &WorkFile) {
         change(state, &one.account, one.file.transfer, |_, row| {
             row.work.places.retain(|other| other != one);
             row.work.places.insert(0, one.clone());
-            row.work.places.truncate(PLACES_MAX);
+            let mut count = 0;
+            row.work.places.retain(|other| {
+                count += usize::from(other.account == one.account);
+                other.account != one.account || count <= PLACES_MAX
+            });
         });
     }
 }

@@ -16,7 +16,8 @@ use crate::transfers;
 
 /// Each handover takes two of the facts for which a transfer's row has room, so the further successors of a run share one.
 const SINGLE_SUCCESSORS_MAX: usize = 200;
-/// The successor of such a shared handover. It only keeps the file open; a successor that is not delivered gets one of its own.
+/// The successor of such a shared handover. It only keeps the file open. The first successor that is delivered gets one of its own, and
+/// so does each that is not.
 const FURTHER_SUCCESSORS: TransferId = TransferId(0);
 /// The transfer's row is full by then, which is a gap in its reconciliation.
 pub(crate) const HANDOVERS_MAX: usize = 1024;
@@ -45,6 +46,11 @@ pub(crate) enum OnwardNews {
 }
 
 impl OnwardWork {
+    /// Whether the handover stands for several successors, so that its end says nothing about any of them.
+    pub(crate) fn is_shared(&self) -> bool {
+        self.successor == Some(FURTHER_SUCCESSORS)
+    }
+
     pub(crate) fn is_same_handover(&self, other: &Self) -> bool {
         self.run == other.run && self.receiver == other.receiver && self.successor == other.successor
     }
@@ -288,9 +294,8 @@ pub(super) fn note_news_of_successor(
 ) {
     let own = successor.file.transfer;
     let handovers = &sender.succession.handovers;
-    let is_shared = |work: &OnwardWork| work.successor == Some(FURTHER_SUCCESSORS);
     let single = handovers.iter().position(|work| work.successor == Some(own));
-    let Some(index) = single.or_else(|| handovers.iter().rposition(is_shared)) else { return };
+    let Some(index) = single.or_else(|| handovers.iter().rposition(OnwardWork::is_shared)) else { return };
     let news = match end {
         Some(FileOutcome::Accepted) => OnwardNews::Delivered,
         _ if state.is_owed(own) || (end.is_none() && !has_no_prospect(state, successor)) => OnwardNews::Open,
@@ -300,11 +305,19 @@ pub(super) fn note_news_of_successor(
             .unwrap_or_else(|| result_in(state, successor, &successor.account)),
     };
     let known = handovers[index].news;
+    let is_new = match news {
+        OnwardNews::Delivered => {
+            !handovers[index + 1..].iter().any(|work| work.run == handovers[index].run && work.news == news)
+        }
+        _ => news != known,
+    };
     if single.is_some() {
         set_news(state, sender, index, with_result(known, news));
-    } else if news != known && news != OnwardNews::Delivered && handovers.len() < HANDOVERS_MAX {
-        let work =
-            OnwardWork { receiver: successor.account.clone(), successor: Some(own), news, ..handovers[index].clone() };
+    } else if is_new && handovers.len() < HANDOVERS_MAX {
+        // The receiver's other files may have been counted on an earlier day, which a further delivery must not repeat.
+        let shared = &handovers[index];
+        let receiver = if news == OnwardNews::Delivered { &shared.receiver } else { &successor.account }.clone();
+        let work = OnwardWork { receiver, successor: Some(own), news, ..shared.clone() };
         state.note_onward_work(sender.file.transfer, &work);
         sender.succession.handovers.push(work);
     }

@@ -7,7 +7,7 @@ use super::addressee::Addressee;
 use super::fact::{ClosureKind, Fact, FactKind};
 use super::ledger::FileLedger;
 use super::obligation::{Discharge, Obligation};
-use super::recording::{is_recording, record};
+use super::recording::{PARTS_MAX, is_recording, record};
 use crate::ids::TransferId;
 use crate::names::AccountName;
 use crate::outcomes::{OnwardNews, OnwardWork};
@@ -67,7 +67,7 @@ impl Obligation<'_> {
         self.is_handed_on = true;
         self.status = None;
         self.opened_ms = parts.iter().map(|part| part.reopened_ms).fold(self.opened_ms, Option::max);
-        self.has_arrival = has(OnwardNews::Delivered);
+        self.has_arrival = parts.iter().any(|part| part.work.news == OnwardNews::Delivered && !part.work.is_shared());
         self.is_doubted = has(OnwardNews::Unknown);
         self.end = (!has(OnwardNews::Open)).then_some((last_ms, discharge));
     }
@@ -86,8 +86,11 @@ impl FileLedger<'_> {
         }
 
         // A row records only the first receivers of a large step. The others count together, if any is open or undelivered.
+        let is_large =
+            |run| self.copies.iter().any(|copy| copy.handover.run == run && copy.handover.parts as usize > PARTS_MAX);
         let is_unrecorded = |part: &&Progress<'_>| {
-            part.work.successor.is_some() && !self.obligations.iter().any(|one| one.is_handover(part.work))
+            (part.work.successor.is_some() || is_large(part.work.run))
+                && !self.obligations.iter().any(|one| one.is_handover(part.work))
         };
         let others: Vec<_> = all.iter().filter(is_unrecorded).collect();
         let Some(opened_ms) = others.iter().map(|part| part.first_ms).min() else { return };

@@ -158,8 +158,8 @@ impl Reconciler {
         if ledger.received_ms >= Some(since_ms) {
             self.result.files.count_file(&sums);
         }
-        let has_arrived =
-            ledger.obligations.iter().any(|one| one.has_arrival && !one.is_void() && self.scope.shows(one));
+        let is_arrival = |one: &Obligation<'_>| one.has_arrival && (one.is_handed_on || !one.is_void());
+        let has_arrived = ledger.obligations.iter().any(|one| is_arrival(one) && self.scope.shows(one));
         // A stopped repetition appears in the sender's total only if an earlier period has shown it as open.
         if !counted.iter().all(|one| is_stopped_repetition(&ledger, one) && one.opened_ms >= Some(since_ms)) {
             self.result.by_file.count_once(&counted, has_arrived, since_ms, &sums);

@@ -9,6 +9,7 @@
 //! | `failure_steps` | the steps after `on-failure`, when a run fails again |
 //! | `fallbacks` | guarded files at the steps after `on-failure` |
 //! | `later_runs` | files that await `afterwards`, a schedule that shares them, or a shared folder's owner |
+//! | `many_receivers` | steps that give more files to other accounts than a row records |
 //! | `old_fetches` | the next version of a file that was left at its site |
 //! | `onward` | payments that another account delivers |
 //! | `packed` | payments that one schedule packs, and another one sends |
@@ -33,6 +34,7 @@ mod failure_steps;
 mod fallbacks;
 mod later_runs;
 mod lost_periods;
+mod many_receivers;
 mod old_fetches;
 mod onward;
 mod packed;

@@ -1,0 +1,98 @@
+//! Steps that give more files to other accounts than the row of a transfer records.
+
+use flotilla_model::reconciliation::ExceptionKind;
+
+use super::later_runs::{guard, remove, report};
+use super::*;
+use crate::holds::{holds, reject};
+
+const PARTS: u32 = 203;
+
+/// The account `a` has unpacked a guarded archive, and has published its parts to `receivers` accounts in turn.
+fn published(receivers: u32, starts_route: bool) -> State {
+    let mut state = cluster([ActionKind::Guard, ActionKind::Decompress, ActionKind::Publish].map(action).into());
+    set_when_in_doubt(&mut state, "ask");
+    for receiver in (0..receivers).map(|number| format!("r{number}")) {
+        let selection = vec![action(ActionKind::Schedule), step(ActionKind::Select, r#""folder":"in""#), send()];
+        let taking = if starts_route {
+            route(&receiver, "file.received", vec![action(ActionKind::Hold), send()])
+        } else {
+            route(&receiver, "file.scheduled.s", selection)
+        };
+        state.apply(&account(&receiver)).unwrap();
+        state.apply(&taking).unwrap();
+    }
+
+    let id = arrives(&mut state, "all.zip", 1);
+    guard(&mut state, id);
+    for number in 0..PARTS {
+        propose(&mut state, id, result(&format!("{number}"), u128::from(number) + 2));
+    }
+    change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    for position in 0..PARTS {
+        let account = name(&format!("r{}", position % receivers));
+        let incarnation = state.partners.accounts().get(&account).unwrap().incarnation();
+        let file =
+            PublishedFile { position, account, incarnation, path: path(&format!("in/{position}")), replaces: false };
+        propose(&mut state, id, RunChange::Publish { files: vec![file], starts_route });
+    }
+    ended(&mut state, id, WorkEnd::Done);
+    state
+}
+
+/// Ends the next run of a receiver.
+fn decide_next(state: &mut State, is_accepted: bool) {
+    let run = claimed(state, 1, 1)[0];
+    if is_accepted {
+        ended(state, run, WorkEnd::Done);
+    } else {
+        holds(state, run, "large");
+        state.apply(&reject(run, 1)).unwrap();
+    }
+}
+
+#[test]
+fn a_sender_is_open_until_the_last_part_is_accepted_or_rejected() {
+    for receivers in [1, PARTS] {
+        let mut state = published(receivers, true);
+        (1..PARTS).for_each(|_| decide_next(&mut state, true));
+        assert!(report(&state).has_open());
+
+        let mut accepted = state.clone();
+        decide_next(&mut accepted, true);
+        assert!(!report(&accepted).has_open() && report(&accepted).exceptions.is_empty());
+
+        decide_next(&mut state, false);
+        assert!(!report(&state).has_open() && report(&state).balances());
+        assert_eq!(report(&state).exceptions[0].kind, ExceptionKind::Rejected);
+    }
+}
+
+#[test]
+fn a_file_has_arrived_only_if_some_receiver_has_accepted_its_part() {
+    let mut rejected = published(PARTS, true);
+    (2..PARTS).for_each(|_| decide_next(&mut rejected, false));
+    for verdicts in [[false, false], [true, false], [false, true]] {
+        let mut state = rejected.clone();
+        for is_accepted in verdicts {
+            decide_next(&mut state, is_accepted);
+        }
+        let day = report(&state);
+        assert!(!day.has_open() && day.balances());
+        assert_eq!(day.by_file.delivered_once.count == 1, verdicts.contains(&true), "{verdicts:?}");
+        assert_eq!(day.exceptions[0].has_arrived, verdicts.contains(&true), "{verdicts:?}");
+    }
+}
+
+#[test]
+fn parts_that_the_last_receivers_lose_before_their_schedules_are_listed() {
+    let mut state = published(PARTS, false);
+    passes(&mut state, 61_000);
+    assert!(report(&state).exceptions.iter().all(|one| one.kind == ExceptionKind::Open));
+
+    for number in 200..PARTS {
+        apply(&mut state, [remove(&format!("r{number}"), &format!("in/{number}"))]);
+    }
+    passes(&mut state, 61_000);
+    assert!(report(&state).exceptions.iter().any(|one| one.kind == ExceptionKind::Deleted));
+}
