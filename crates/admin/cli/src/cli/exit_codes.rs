@@ -25,5 +25,5 @@ pub(crate) const ACCOUNT_IMPORT: &str = "Exit codes: 5 if an account needs a dec
 pub(crate) const FILE_IMPORT: &str =
     "Exit codes: 5 if an account differs from its source afterwards; the output names each entry.";
 pub(crate) const PROFILE_SHOW: &str = "Exit codes: 1 if no profile is in use or one of its files is missing, 2 if a file with a secret is readable by other users.";
-pub(crate) const RECONCILE: &str = "Exit codes: 0 if the period is closed, 5 if files were open at its end or have an unknown outcome, 1 if a file was delivered again or the records have a gap. The report is written in each case. With --compare: 0 if both sides agree, 5 if only unknown outcomes remain, 1 for a difference or a gap, 2 if the list cannot be used.";
+pub(crate) const RECONCILE: &str = "Exit codes: 0 if the period is closed, 5 if files were left open or have an unknown outcome, 1 if a file was delivered again or the records have a gap. The report is written in each case. With --compare: 0 if both sides agree, 5 if only unknown outcomes remain, 1 for a difference or a gap, 2 if the list cannot be used.";
 pub(crate) const ROUTE_TEST: &str = "Exit codes: 0 if the test passed, 1 if a step failed or the test is incomplete.";

@@ -34,7 +34,7 @@ pub(super) fn of_report(report: &ReconciliationReport) -> String {
     let meaning = match report.verdict {
         ReconciliationVerdict::Closed => "the period balances, nothing is open, and nothing was delivered again",
         ReconciliationVerdict::Open => {
-            "the period balances, but files were open at its end, or were given up with an unknown outcome"
+            "the period balances, but files were left open, or were given up with an unknown outcome"
         }
         ReconciliationVerdict::Repeated => "the period balances, but files were delivered again",
         ReconciliationVerdict::Unbalanced => "the records do not account for every file",
