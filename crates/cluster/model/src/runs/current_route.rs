@@ -103,15 +103,16 @@ pub(super) fn check_other_steps(state: &State, event: &EventRecord, steps: &[Ste
     let (finished, ahead) =
         event.route.steps.split_at(event.route.steps.len().min(open as usize + usize::from(has_begun)));
     let owed: Vec<_> = passing_steps(ahead).flat_map(destinations_of).collect();
-    let repeated = passing_steps(steps).find_map(|step| {
+    let is_harmless = |step: &Step| matches!(step, Step::Command { .. }) && step.is_idempotent();
+    let repeated = passing_steps(steps).filter(|step| !is_harmless(step)).find_map(|step| {
         destinations_of(step).into_iter().find(|to| {
-            matches!(to, Addressee::Site(_) | Addressee::Account(_))
+            !matches!(to, Addressee::Undecided | Addressee::Mailbox)
                 && served.iter().any(|one| one.destination == *to)
-                && (!owed.contains(to) || finished.contains(step))
+                && (!owed.contains(to) || finished.iter().any(|former| is_same_work(former, step, false)))
         })
     });
-    let Some(name) = repeated.as_ref().and_then(Addressee::name) else { return Ok(()) };
-    Err(AlreadyDelivered { event: event.id, destination: name.to_owned() }.into())
+    let Some(to) = repeated else { return Ok(()) };
+    Err(AlreadyDelivered { event: event.id, destination: to.name().unwrap_or("a link").to_owned() }.into())
 }
 
 /// Whether a retry with the current route would run the steps of `saved`, which is a route of this state.

@@ -3,7 +3,9 @@
 use flotilla_model::DeliveryStatus::{Delivered, Failed, GivenUp, InProgress, OutcomeUnknown};
 use flotilla_model::*;
 
-use crate::automation::{action, apply, arrives, change, cluster, failed, fire, names, operate, route, service};
+use crate::automation::{
+    action, apply, arrives, change, change_of, cluster, failed, fire, names, operate, route, service,
+};
 use crate::backlog::run_of;
 use crate::common::*;
 use crate::limits::reloaded;
@@ -347,6 +349,27 @@ fn a_retry_with_other_steps_leaves_out_the_destination_that_has_the_file() {
 
     apply(&mut state, [operate(RUN, EventAction::Retry { steps: Some(vec![send(r#""site":"three""#)]) })]);
     assert_eq!(states(&state), ["ready", "ended", "ended"]);
+}
+
+#[test]
+fn a_retry_with_other_steps_repeats_no_call() {
+    for call in [true, false].map(crate::late_files::webhook) {
+        let later = send(r#""site":"one""#);
+        let mut state = cluster(vec![call.clone(), later.clone()]);
+        set_when_in_doubt(&mut state, "ask");
+        arrives(&mut state, "x", 1);
+        let Command::Runs(ChangeRun(command)) = change_of(&state, RUN, RunChange::BeginUploads { generation: 1 })
+        else {
+            unreachable!()
+        };
+        apply(&mut state, [Command::Runs(ChangeRun(ChangeRun { step: 1, ..command }))]);
+        end(&mut state, RUN, failed());
+
+        let again = EventAction::Retry { steps: Some(vec![call, later.clone()]) };
+        assert!(refusal(&mut state, RUN, again).contains("has already delivered"));
+        apply(&mut state, [operate(RUN, EventAction::Retry { steps: Some(vec![later]) })]);
+        assert_eq!(state_name(&state, RUN), "ready");
+    }
 }
 
 #[test]

@@ -54,7 +54,7 @@ struct Report {
     remarks: Vec<(String, LateRemark)>,
 }
 
-fn webhook(idempotent: bool) -> Step {
+pub(crate) fn webhook(idempotent: bool) -> Step {
     Step::Webhook(Webhook { url: "http://erp/".to_owned(), timeout_ms: 1, idempotent, ..Webhook::default() })
 }
 
