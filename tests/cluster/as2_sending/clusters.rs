@@ -52,7 +52,7 @@ async fn routes_and_schedules_send_to_another_cluster() -> Result<()> {
     let test = alice.run(&format!("route test {SENDER} --file usual.edi")).await?.to_string();
     assert!(test.contains("a real run would send usual.edi to bob over AS2"), "{test}");
     alice.run(&format!("account set {SENDER} --site {BOB}")).await?;
-    let steps = "--step select --step 'send site={partner.site} name=again-{name}'";
+    let steps = "--step 'select repeats' --step 'send site={partner.site} name=again-{name}'";
     alice.run(&format!("schedule set {SENDER} all --every 1h --paused {steps}")).await?;
     alice.run(&format!("schedule run {SENDER} all")).await?;
     alice.shows(&format!("schedule show {SENDER} all"), "completed").await?;

@@ -56,7 +56,7 @@ async fn each_generation_is_followed_by_its_own_trigger_whatever_else_is_sent() 
     server.define_group("PROD.GO");
     let send = shlex::try_quote(r#"send site=host name="'PROD.IN(+1)'" trigger="'PROD.GO(+1)'""#)?;
     scene.run(&format!("route set alice --step {send}")).await?;
-    scene.run(&format!("schedule set alice job --every 1h --paused --step select --step {send}")).await?;
+    scene.run(&format!("schedule set alice job --every 1h --paused --step 'select repeats' --step {send}")).await?;
     try_join_all(["a", "b", "c"].map(|name| scene.upload(0, "alice", name, vec![1]))).await?;
     scene.drained(0).await?;
     scene.run("schedule run alice job").await?;
@@ -67,7 +67,11 @@ async fn each_generation_is_followed_by_its_own_trigger_whatever_else_is_sent() 
     assert_eq!(server.commands(&["STOR"]), ["STOR 'PROD.IN(+1)'", "STOR 'PROD.GO(+1)'"].repeat(6));
 
     scene.drained(0).await?;
-    assert!(scene.refusal("schedule run alice job").await?.contains("would deliver them again"));
+    for cause in ["the schedule has run before", "was delivered before"] {
+        scene.run(&format!("schedule set alice job --every 1h --paused --step select --step {send}")).await?;
+        assert!(scene.refusal("schedule run alice job").await?.contains(cause));
+        scene.run("schedule remove alice job").await?;
+    }
     Ok(())
 }
 

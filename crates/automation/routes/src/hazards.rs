@@ -64,7 +64,7 @@ fn delivers(steps: &[Step]) -> bool {
 }
 
 /// Whether the steps make copies or results that a schedule or a partner can take.
-fn leaves_new_files(steps: &[Step]) -> bool {
+pub(crate) fn leaves_new_files(steps: &[Step]) -> bool {
     let mut normal = steps.iter().take_while(|step| **step != Step::OnFailure);
     let makes_files = |step: &Step| step.kind() == "copy" || StepEffects::of(step).next == NextFiles::Results;
     normal.any(makes_files) && !steps.iter().any(|step| step.is_afterwards() || step.kind() == "delete")

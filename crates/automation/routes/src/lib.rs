@@ -15,6 +15,7 @@
 //! | `receivers`, `publish_loops` | the receivers that `publish` finds, and routes that would start each other forever |
 //! | `setting_warnings` | valid settings that can lose or damage files |
 //! | `hazards` | the warnings that a new cluster turns into refusals |
+//! | `single_runs` | the files that a paused schedule would repeat |
 //! | `exposure` | reports and unconverted files that a login could download |
 //! | `sharing` | routes that hide each other, and partners' files that replace each other |
 //! | `retention` | the files that a deleting schedule would delete |
@@ -78,6 +79,7 @@ mod selection;
 mod send_order;
 mod setting_warnings;
 mod sharing;
+mod single_runs;
 mod site_transfers;
 mod step_keys;
 mod steps;
@@ -131,6 +133,7 @@ pub use selection::{SELECTED_MAX, Selection, awaited, matches_any, selected};
 pub use send_order::{SendWait, wait_before_numbering, wait_before_send};
 pub use setting_warnings::setting_warnings;
 pub use sharing::{colliding_partners, hiding_warning, replaces_across_partners, takes_all_files_of};
+pub use single_runs::file_of_earlier_run;
 pub use site_transfers::{SendPlan, TriggerFile, is_new_generation, settings_of_site};
 pub use step_keys::{delivery_key, idempotency_key};
 pub use steps::{

@@ -32,11 +32,20 @@ impl<'a> CaseAccount<'a> {
         Ok(fs::write(target, self.partner.get(name).await?)?)
     }
 
-    /// Runs the steps once as a schedule, and measures from the request until the run is complete. No attempt may fail.
-    pub(super) async fn run(&self, steps: &[&str]) -> Result<Spent> {
+    async fn set_schedule(&self, steps: &[&str]) -> Result<()> {
         let mut words = vec!["schedule", "set", self.name, SCHEDULE, "--every", "1h", "--paused"];
         words.extend(steps.iter().flat_map(|step| ["--step", *step]));
-        self.testbed.cluster.command(0, &words).await?;
+        self.testbed.cluster.command(0, &words).await.map(drop)
+    }
+
+    /// Runs the steps once as a schedule, and measures from the request until the run is complete. No attempt may fail.
+    pub(super) async fn run(&self, steps: &[&str]) -> Result<Spent> {
+        // Each round works on the same files. Earlier releases allow that without `repeats`, which they do not know.
+        let repeating: Vec<_> =
+            steps.iter().map(|step| if *step == "select" { "select repeats" } else { step }).collect();
+        if self.set_schedule(&repeating).await.is_err() {
+            self.set_schedule(steps).await?;
+        }
         let client = self.testbed.administrator(0)?;
         let failed_before = failed_attempts(self.testbed).await?;
         rustix::fs::sync();
@@ -54,8 +63,6 @@ impl<'a> CaseAccount<'a> {
         };
         let spent = timed(self.testbed, run).await?;
         ensure!(failed_attempts(self.testbed).await? == failed_before, "an attempt of {steps:?} has failed");
-        // A schedule that leaves its files may run only once, and earlier releases have no `repeats`.
-        self.testbed.cluster.command(0, &["schedule", "remove", self.name, SCHEDULE]).await?;
         Ok(spent)
     }
 }

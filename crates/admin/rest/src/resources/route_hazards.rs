@@ -67,13 +67,20 @@ fn hazards(state: &State, account: Option<&AccountName>, kind: &KindPattern) -> 
     flotilla_routes::route_hazards(state, &row.route.steps, users)
 }
 
-/// Refuses a further run of a paused schedule that could not be resumed because it repeats its files.
-pub(super) fn check_further_run(state: &State, key: &(AccountName, KindPattern)) -> Result<(), ApiError> {
+/// Refuses a further run for the files of a paused schedule that could not be resumed because it repeats them. May walk all of the
+/// account's files.
+pub(super) fn check_further_run(state: &State, key: &(AccountName, KindPattern), now_ms: u64) -> Result<(), ApiError> {
     let Some((schedule, route)) = state.schedule(key) else { return Ok(()) };
-    let may_repeat =
-        schedule.runs_total > 0 && state.parameters.asks_when_in_doubt() && flotilla_routes::is_paused(&route.steps);
-    let hazard = may_repeat.then(|| flotilla_routes::repeated_delivery(&route.steps)).flatten();
-    hazard.map_or(Ok(()), |error| {
-        Err(ApiError::new(Code::WrongState, format!("the schedule has run before, and {}", error.message)))
-    })
+    let is_checked = state.parameters.asks_when_in_doubt() && flotilla_routes::is_paused(&route.steps);
+    let Some(hazard) = is_checked.then(|| flotilla_routes::repeated_delivery(&route.steps)).flatten() else {
+        return Ok(());
+    };
+    let cause = if schedule.runs_total > 0 {
+        "the schedule has run before".to_owned()
+    } else if let Some(path) = flotilla_routes::file_of_earlier_run(state, &key.0, &route.steps, now_ms) {
+        format!("the records do not rule out that {path} was delivered before")
+    } else {
+        return Ok(());
+    };
+    Err(ApiError::new(Code::WrongState, format!("{cause}, and {}", hazard.message)))
 }

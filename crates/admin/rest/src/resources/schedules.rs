@@ -65,7 +65,6 @@ pub async fn run(
         );
         return Err(error.remedy("wait for it, or retry or cancel the event"));
     }
-    super::route_hazards::check_further_run(&state, &key)?;
     // A correction of the time does not change the date of a schedule's run.
     let uses_date = state.schedule(&key).is_some_and(|(_, route)| route.steps.iter().any(flotilla_routes::uses_date));
     if uses_date && state.clock_doubt().is_some() {
@@ -74,9 +73,15 @@ pub async fn run(
     }
     let counting = {
         let key = key.clone();
-        move || flotilla_routes::deletions(&state, &key.0, &state.schedule(&key)?.1.steps, now_ms())
+        move || {
+            super::route_hazards::check_further_run(&state, &key, now_ms())?;
+            let route = state.schedule(&key).map(|(_, route)| route);
+            Ok::<_, ApiError>(
+                route.and_then(|route| flotilla_routes::deletions(&state, &key.0, &route.steps, now_ms())),
+            )
+        }
     };
-    let deletes = web::block(counting).await.map_err(|error| ApiError::internal(error.to_string()))?;
+    let deletes = web::block(counting).await.map_err(|error| ApiError::internal(error.to_string()))??;
     let node = admin.parts().facts.status().node;
     admin
         .change(

@@ -71,7 +71,9 @@ pub(crate) use plans::{note_final_name, note_new_row, note_own_plan, note_plan, 
 pub use questions::may_ask_again;
 pub use reconciler::{EXCEPTIONS_MAX, Reconciler, Reconciliation, ReconciliationScope};
 pub(crate) use recording::{Authorship, note_late_row, with_author};
-pub use rows::{RecordedDelivery, delivery_counts, has_arrived_unchanged, recorded_deliveries, unconfirmed_messages};
+pub use rows::{
+    RecordedDelivery, delivery_counts, has_arrived_unchanged, may_have_got, recorded_deliveries, unconfirmed_messages,
+};
 pub(crate) use shares::{note_readable, note_repetition_by_sender, note_shared_copy, note_unread};
 pub(crate) use side_files::note_side_files;
 pub use side_files::{SideFile, recorded_side_files};

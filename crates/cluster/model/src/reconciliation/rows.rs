@@ -11,6 +11,7 @@ use super::recording::PARTS_MAX;
 use crate::ids::{EventId, Sha256};
 use crate::names::{AccountName, FilePath};
 use crate::queue::EventState;
+use crate::routes::{Step, passing_steps};
 use crate::state::State;
 use crate::transfers::{DeliveryId, Transfer};
 use crate::{As2Dispatch, As2Next};
@@ -118,6 +119,14 @@ pub fn recorded_deliveries(row: &Transfer) -> Vec<RecordedDelivery> {
         is_fallback: copy.handover.is_fallback,
     });
     deliveries.collect()
+}
+
+/// Whether one of these steps of the account leads to a destination that has the file, or may have.
+pub fn may_have_got(state: &State, row: &Transfer, account: &AccountName, steps: &[Step]) -> bool {
+    let wanted: Vec<_> = passing_steps(steps).flat_map(|step| Addressee::all_of(state, account, step)).collect();
+    let is_wanted =
+        |to: &Addressee| wanted.contains(to) || (wanted.contains(&Addressee::Undecided) && *to != Addressee::Mailbox);
+    recorded_deliveries(row).iter().any(|one| is_wanted(&one.destination))
 }
 
 /// Whether the delivery is recorded with the checksum of the received file.
