@@ -398,3 +398,22 @@ async fn the_result_names_a_file_that_may_be_incomplete_or_is_lost() -> Result<(
     assert_eq!(scene.paths("alice").await?.len(), 1);
     Ok(())
 }
+
+#[tokio::test]
+async fn a_download_that_is_shorter_than_listed_is_held_unless_the_site_reports_wrong_sizes() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    let bank = scene.sender("bank", "", &[]).await?;
+    scene.run("route set alice --step 'send site=bank'").await?;
+    let server = monitor(&scene, "short", &[Habit::Sizes(Distortion::TooLarge)]).await?;
+    scene.run("schedule run alice short").await?;
+    scene.shows("queue list --state held", "incomplete").await?;
+
+    scene.run("integration change short skip_size=true").await?;
+    server.put("box/next", "whole");
+    scene.shows("schedule show alice short", "completed").await?;
+    scene.run("schedule run alice short").await?;
+    scene.shows("transfer list", "next").await?;
+    scene.drained(0).await?;
+    assert_eq!(bank.ledger().remaining.into_values().collect::<Vec<_>>(), [b"whole"]);
+    Ok(())
+}

@@ -14,8 +14,6 @@ use super::other_steps::FetchPlace;
 const NOTED_MAX: usize = 2000;
 /// A share that is not mounted, or a folder that cannot be read, may look empty for weeks.
 const MISSING_ROW_AGE_MS: u64 = 35 * 86_400_000;
-/// In a larger table, only a listing that may be wrong keeps such a row for more than a day.
-const ROWS_FOR_LONG_MEMORY_MAX: usize = 200_000;
 /// The cluster compares new files with those of the last day at least.
 const OLD_FILE_AGE_MS: u64 = 86_400_000;
 
@@ -189,13 +187,9 @@ impl FetchedFiles {
         // Files in a folder that is not listed still exist, and must not be fetched again later.
         let is_complete = !listing.left_out.iter().any(|entry| entry.is_folder)
             && listing.skipped_folders.values().all(|mark| matches!(mark, EntryMark::System | EntryMark::Archive));
-        let has_long_memory = listing.files.is_empty()
-            || !listing.possibly_unreadable.is_empty()
-            || self.table.len() <= ROWS_FOR_LONG_MEMORY_MAX;
         // A file that is known only by its contents is a new one if it returns.
-        let may_return = |row: &FetchedFile| {
-            has_long_memory && row.checksum != Some(row.version) && now_ms < row.since_ms + MISSING_ROW_AGE_MS
-        };
+        let may_return =
+            |row: &FetchedFile| row.checksum != Some(row.version) && now_ms < row.since_ms + MISSING_ROW_AGE_MS;
         let new_fate = |name: &Sha256, row: &FetchedFile| match (there.contains_key(name), row.fate) {
             (true, RemoteFate::Missing) => (!row.is_long_gone(now_ms)).then_some(RemoteFate::Present),
             (false, RemoteFate::Present | RemoteFate::Missing) if !is_complete => None,

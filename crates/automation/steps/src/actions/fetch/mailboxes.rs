@@ -188,7 +188,10 @@ impl Fetching<'_> {
             && session.may_be_mailbox()
             && !matches!(download.after, After::Gone)
             && (is_second_read || is_unproven());
-        let may_be_cut = download.is_end_assumed && download.stored.length != file.length;
+        let is_short = download.stored.length < file.length
+            && !session.settings().skip_size
+            && self.run.state().holds_repeated_fetches(&self.run.work.event);
+        let may_be_cut = is_short || (download.is_end_assumed && download.stored.length != file.length);
         if !(may_be_copy || may_be_cut) || !self.run.state().formats().has(Feature::OutsideServers) {
             return Ok(false);
         }
