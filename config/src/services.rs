@@ -133,6 +133,9 @@ pub struct SiteSettings {
     pub ignore_times: bool,
     /// SFTP: wait for each read before sending the next, which is slow over long distances. For servers without random access, and mailboxes that drop a file when a read reaches its end.
     pub ordered_reads: bool,
+    /// SFTP, FTPS and APIs with `put`: the partner takes each file as it arrives, so `send` may use a name again although the server has never shown a file.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub collects_files: bool,
     /// FTPS: ask for data connections only with `PASV`. For servers that hang or disconnect after `EPSV`.
     pub skip_epsv: bool,
     /// FTPS: use only TLS 1.2. For servers whose transfers fail with TLS 1.3.

@@ -71,6 +71,7 @@ fn check_release_of_site(state: &State, settings: &SiteSettings) -> Result<(), (
         ("secret_header", settings.needs_api_key()),
         ("headers", !settings.headers.is_empty()),
         ("query", !settings.query.is_empty()),
+        ("collects_files", settings.collects_files),
     ];
     let is_early = !state.formats().has(flotilla_model::Feature::OutsideServers);
     let refused = new.into_iter().find(|(_, is_set)| is_early && *is_set);

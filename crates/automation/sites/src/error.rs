@@ -43,7 +43,7 @@ pub enum SiteError {
     Refused(String),
     #[error("{0:?} does not exist on the site; check the path")]
     Missing(String),
-    #[error("{0:?} already exists on the site; choose another name or allow replacing")]
+    #[error("{0:?} already exists on the site; {remedy}", remedy = Self::EXISTS_REMEDY)]
     Exists(String),
     #[error("{0:?} changed on the site while it was being read")]
     Changed(String),
@@ -79,6 +79,8 @@ pub enum SiteError {
 }
 
 impl SiteError {
+    pub const EXISTS_REMEDY: &str = "choose another name or allow replacing";
+
     /// Whether a retry may succeed without an administrator's help.
     pub fn is_retryable(&self) -> bool {
         !matches!(

@@ -19,8 +19,16 @@ fn refuse_if_hidden(existence: &FileExistence, path: &str) -> Result<()> {
 }
 
 impl Session {
+    /// Whether servers of this kind are known to replace a file that they do not show.
+    pub fn may_replace_unseen(&self) -> bool {
+        self.may_be_mailbox() || self.settings().method.as_deref() == Some("put")
+    }
+
     /// Whether the server describes this file. `None` if it gives no answer, and `send` would not take that for a free name.
     pub async fn shows_file(&self, path: &str) -> Option<bool> {
+        if !self.has_stored_files() {
+            return self.link().await.ok()?.protocol().has_unlisted_file(path).await.ok();
+        }
         match self.look(path).await.ok()? {
             FileExistence::File(_) => Some(true),
             FileExistence::Absent => Some(false),
@@ -30,6 +38,9 @@ impl Session {
 
     /// The given paths that the listings of their folders contain.
     pub async fn listed_among(&self, paths: &[String]) -> Result<BTreeSet<String>> {
+        if !self.has_stored_files() {
+            return Ok(BTreeSet::new());
+        }
         let mut folders = BTreeSet::new();
         for path in paths {
             check_path(path)?;

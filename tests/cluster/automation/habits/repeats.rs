@@ -88,12 +88,13 @@ async fn moved_files_are_not_refetched_if_the_folder_name_differs_only_in_case()
 async fn a_taken_name_that_is_reported_as_free_is_not_overwritten() -> Result<()> {
     use Habit::{CollectsFinalNames, DeniesFinalNames, Forbids, RenamesOntoFiles};
     let scene = Scene::automated(1, &[]).await?;
-    for (site, habits, problem) in [
-        ("listing", &[DeniesFinalNames, RenamesOntoFiles][..], Some("already exists")),
-        ("collecting", &[CollectsFinalNames, RenamesOntoFiles], None),
-        ("closed", &[CollectsFinalNames, RenamesOntoFiles, Forbids(Operation::List)], None),
+    for (site, settings, habits, problem) in [
+        ("listing", "", &[DeniesFinalNames, RenamesOntoFiles][..], Some("already exists")),
+        ("blind", "", &[DeniesFinalNames, RenamesOntoFiles, Forbids(Operation::List)], Some("might overwrite")),
+        ("collecting", "collects_files=true", &[CollectsFinalNames, RenamesOntoFiles], None),
+        ("closed", "collects_files=true", &[CollectsFinalNames, RenamesOntoFiles, Forbids(Operation::List)], None),
     ] {
-        let server = scene.sender(site, "", habits).await?;
+        let server = scene.sender(site, settings, habits).await?;
         scene.run(&format!("route set alice --step 'send site={site} name=pay'")).await?;
         assert_eq!(scene.process(&format!("{site}1"), "first").await?, "");
         let failure = scene.process(&format!("{site}2"), "second").await?;
@@ -104,6 +105,22 @@ async fn a_taken_name_that_is_reported_as_free_is_not_overwritten() -> Result<()
         } else {
             assert_eq!((failure.as_str(), ledger.collected.len(), ledger.remaining.len()), ("", 2, 0));
         }
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_name_is_used_again_at_an_api_only_if_head_has_shown_a_file() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    for (site, habits, problem) in
+        [("open", &[][..], "already exists"), ("closed", &[Habit::Forbids(Operation::Stat)], "might overwrite")]
+    {
+        let server = HabitServer::start(ServerKind::Api, habits).await?;
+        scene.add_site(site, &server, serde_json::json!({})).await?;
+        scene.run(&format!("route set alice --step 'send site={site} name=pay'")).await?;
+        assert_eq!(scene.process(&format!("{site}1"), "first").await?, "");
+        let failure = scene.process(&format!("{site}2"), "second").await?;
+        assert!(failure.contains(problem), "{site}: {failure}");
     }
     Ok(())
 }

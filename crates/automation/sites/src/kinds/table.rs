@@ -38,7 +38,11 @@ const SFTP: SiteKind = SiteKind {
     schemes: &["sftp"],
     example: "host/folder",
     accepts_host: has_host,
-    fields: &[REMOTE, RENAMING, &["private_key", "host_keys", "older_algorithms", "idle_timeout", "ordered_reads"]],
+    fields: &[
+        REMOTE,
+        RENAMING,
+        &["private_key", "host_keys", "older_algorithms", "idle_timeout", "ordered_reads", "collects_files"],
+    ],
     wording: &[(
         "urls",
         SERVER,
@@ -65,7 +69,13 @@ const FTPES: SiteKind = SiteKind {
     schemes: &["ftpes"],
     example: "host/folder",
     accepts_host: has_host,
-    fields: &[REMOTE, TLS, RENAMING, MAINFRAME, &["passive_ports", "idle_timeout", "skip_epsv", "skip_tls13"]],
+    fields: &[
+        REMOTE,
+        TLS,
+        RENAMING,
+        MAINFRAME,
+        &["passive_ports", "idle_timeout", "skip_epsv", "skip_tls13", "collects_files"],
+    ],
     wording: &[(
         "urls",
         SERVER,
@@ -189,6 +199,7 @@ const API: SiteKind = SiteKind {
         OAUTH,
         &[
             "method",
+            "collects_files",
             "form_field",
             "content_type",
             "secret_header",

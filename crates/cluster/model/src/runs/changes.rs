@@ -259,7 +259,9 @@ fn apply_run_change(
             progress.done = 1;
             end_downloads(state, event.id);
         }
-        RunChange::MarkAtSite { source, name, value } => state.runs.mark_at_site((*source, *name), *value),
+        RunChange::MarkAtSite { source, name, value } => {
+            state.runs.mark_at_site((*source, *name), *value, state.header.clock_ms)
+        }
         RunChange::SeenAtSite { source, files, fate } => {
             state.runs.seen_at_site(*source, files, *fate, state.header.clock_ms)
         }

@@ -16,8 +16,8 @@ use crate::{FileStored, encryption, legacy};
 const EXAMINED_ROWS: usize = 8;
 /// A monthly schedule needs the row of a deleted file at its next run, to recognise the file in a recycle bin.
 const DELETED_ROW_AGE_MS: u64 = 35 * 86_400_000;
-/// In a larger table, such a row is kept for only a day.
-const ROWS_FOR_LONG_MEMORY_MAX: usize = 200_000;
+/// Longer than a year, so that a name is also protected if its files are annual.
+const UNSEEN_NAME_AGE_MS: u64 = 400 * 86_400_000;
 /// Longer than any path on a site.
 const DOWNLOAD_PATH_BYTES_MAX: usize = 2048;
 
@@ -37,9 +37,8 @@ impl Runs {
     /// A folder that is named after a date is never listed again, so listings cannot remove its rows. Keys are hashes, so any hash is a
     /// random starting point for this search.
     fn forget_deleted_files(&mut self, start: (Sha256, Sha256), now_ms: u64, has_long_memory: bool) {
-        let is_sparing = has_long_memory && self.fetched.len() <= ROWS_FOR_LONG_MEMORY_MAX;
         let is_old = |row: &FetchedFile| {
-            if is_sparing { row.since_ms + DELETED_ROW_AGE_MS <= now_ms } else { row.is_long_gone(now_ms) }
+            if has_long_memory { row.since_ms + DELETED_ROW_AGE_MS <= now_ms } else { row.is_long_gone(now_ms) }
         };
         let rows = self.fetched.range(start..).chain(self.fetched.range(..start)).take(EXAMINED_ROWS);
         let old = rows.filter(|(_, row)| row.fate == RemoteFate::Deleted && is_old(row));
@@ -60,10 +59,32 @@ impl Runs {
         }
     }
 
-    /// A mark is a row without contents. No listing uses its source, so it is never forgotten.
-    pub(super) fn mark_at_site(&mut self, key: (Sha256, Sha256), version: Sha256) {
+    /// A mark is a row without contents. No listing uses its source, so only marks of unseen names are ever forgotten.
+    pub(super) fn mark_at_site(&mut self, key: (Sha256, Sha256), version: Sha256, now_ms: u64) {
         let row = FetchedFile { version, blob: BlobId(0), fate: RemoteFate::Present, since_ms: 0, checksum: None };
-        self.fetched.insert(key, row);
+        if key.0 != FetchedFile::UNSEEN_NAMES {
+            self.fetched.insert(key, row);
+        } else if version == FetchedFile::FREE_NAME {
+            self.take_mark(key.0, key.1);
+        } else if self.user_of_unseen_name(key.1, now_ms).is_none() {
+            self.forget_unseen_names(key.1, now_ms);
+            self.fetched.insert(key, FetchedFile { since_ms: now_ms, ..row });
+        }
+    }
+
+    /// The value of the mark that keeps this name.
+    pub fn user_of_unseen_name(&self, name: Sha256, now_ms: u64) -> Option<Sha256> {
+        let row = self.fetched.get(&(FetchedFile::UNSEEN_NAMES, name))?;
+        (now_ms < row.since_ms + UNSEEN_NAME_AGE_MS).then_some(row.version)
+    }
+
+    fn forget_unseen_names(&mut self, start: Sha256, now_ms: u64) {
+        let rows = self.fetched.range((FetchedFile::UNSEEN_NAMES, start)..).take(EXAMINED_ROWS);
+        let old =
+            rows.filter(|(key, row)| key.0 == FetchedFile::UNSEEN_NAMES && row.since_ms + UNSEEN_NAME_AGE_MS <= now_ms);
+        for key in old.map(|(key, _)| *key).collect::<Vec<_>>() {
+            self.fetched.remove(&key);
+        }
     }
 
     /// Removes a mark that counts for one file, and returns whether it existed.

@@ -27,6 +27,11 @@ impl FetchedFile {
     pub(crate) const RECENT_FILES: Sha256 = Sha256([0xfe; 32]);
     /// Like [`Self::UNCERTAIN_DOWNLOADS`], for downloads that could be payments. The gate holds these if their contents are known.
     pub const DOWNLOADS_WITH_AMOUNTS: Sha256 = Sha256([0xfd; 32]);
+    /// The source of the marks for names that `send` has used in a folder that shows no files. The value of a mark stands for the step,
+    /// and the first one keeps the name.
+    pub const UNSEEN_NAMES: Sha256 = Sha256([0xfc; 32]);
+    /// The value that frees such a name.
+    pub const FREE_NAME: Sha256 = Sha256([0; 32]);
 
     /// Whether a further version with these contents may be the same file with another time. Empty files are signals, and always equal.
     pub fn is_repeated_by(&self, checksum: Sha256, length: u64) -> bool {

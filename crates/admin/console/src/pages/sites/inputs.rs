@@ -94,6 +94,7 @@ const GROUPS: &[(&str, &[Entry])] = &[
         Entry("skip_checksum", Switch, "Do not read sent files back", "For servers that allow no downloads, or serve each file only once."),
         Entry("skip_temporary_name", Switch, "Write files under their final name", "For servers that allow no renames, or collect every file immediately."),
         Entry("read_back", Switch, "Read files back that were written under their final name", "Not for mailboxes that serve each file only once."),
+        Entry("collects_files", Switch, "The partner takes each file as it arrives", "A name can then be used again although the server never shows a file."),
         Entry("skip_size", Switch, "Do not compare sizes", "For servers that report wrong sizes or none."),
         Entry("ignore_times", Switch, "Recognise fetched files by their contents", "For servers that report the current time for every file."),
         Entry("ordered_reads", Switch, "Wait for each read before sending the next", "For servers without random access. Slow over long distances."),

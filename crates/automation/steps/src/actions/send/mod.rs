@@ -42,6 +42,8 @@ const IN_DOUBT_BYTES_MAX: usize = 1000;
 const HELD_BACK_MS_MAX: u64 = 3_600_000;
 /// An event that gets no connection tries again after at most this time for each waiting event of the cluster.
 const BUSY_MS_PER_EVENT: u64 = 20;
+/// A route with `passes_on` can neither rename nor replace.
+const UNTAKEN_UPLOAD: &str = "retry when the old server has taken the earlier upload";
 const ESTIMATED_NAME: &str = ". A recovery has estimated the number in this name, so even `replaces` keeps the file at the site: \
     ask the receiver for its last number, run 'flotilla route set-counter', and resubmit the transfer";
 
@@ -168,6 +170,9 @@ impl StepRun<'_> {
             let mut names = paths.iter().chain(plan.triggers.iter().map(|one| &one.path)).enumerate();
             if names.any(|(position, path)| is_taken(path) && self.has_estimated_number(position, path)) {
                 *message += ESTIMATED_NAME;
+            }
+            if self.work.event.route.passes_on() {
+                *message = message.replace(SiteError::EXISTS_REMEDY, UNTAKEN_UPLOAD);
             }
             *message += &self.describe_deliveries(&step.site, &paths);
             if shipment.owes_trigger(&self.deliveries()) {

@@ -13,10 +13,18 @@ use crate::actions::StepFailure;
 pub(super) struct CommitPermit(());
 
 impl Sending<'_> {
-    /// Logs that the files may reach the partner. Fails if the gate stops one of them.
+    /// Logs that the files may reach the partner. Fails if the gate stops one of them, or another run has taken its name.
     pub(super) async fn mark_in_doubt(&self, files: &[Outgoing]) -> Result<CommitPermit, StepFailure> {
+        let known = self.run.deliveries();
         let states = files.iter().map(|file| (file.position, DeliveryState::InDoubt)).collect();
         self.record(states).await?;
+        if let Some(failure) = Box::pin(self.keep_unseen_names(files)).await? {
+            let mut untried: Vec<_> = files.iter().map(|file| (file.position, known.state_of(file.position))).collect();
+            untried.retain(|(_, state)| *state == DeliveryState::NotDelivered);
+            self.record(untried).await?;
+            Box::pin(self.free_unseen_names(files)).await?;
+            return Err(failure);
+        }
         Ok(CommitPermit(()))
     }
 }

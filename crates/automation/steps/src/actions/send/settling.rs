@@ -4,7 +4,7 @@ use flotilla_model::DeliveryState;
 use flotilla_sites::{CommitError, CommitOutcome};
 
 use super::{Outgoing, Sending, may_be_delivered, unknown};
-use crate::actions::Report;
+use crate::actions::{Report, StepFailure};
 
 const FOUND: &str = "found at the site after an interruption";
 
@@ -26,7 +26,7 @@ impl Sending<'_> {
             };
             self.run.progress.advanced();
             if finding == Some(CommitOutcome::Delivered) {
-                self.record(vec![(position, DeliveryState::Delivered)]).await?;
+                self.record_settled(&file).await?;
                 FOUND.clone_into(&mut proof);
             } else {
                 unsettled.push((file, finding));
@@ -39,9 +39,14 @@ impl Sending<'_> {
                 return Err(unknown(&file.delivery, self.site, &cause));
             };
             proof = Box::pin(self.settle(&file, finding)).await?;
-            self.record(vec![(file.position, DeliveryState::Delivered)]).await?;
+            self.record_settled(&file).await?;
         }
         Ok(proof)
+    }
+
+    async fn record_settled(&self, file: &Outgoing) -> Result<(), StepFailure> {
+        self.record(vec![(file.position, DeliveryState::Delivered)]).await?;
+        Box::pin(self.note_unseen_names(std::slice::from_ref(file))).await
     }
 
     /// After a failure the delivery stays in doubt, because the earlier attempt's request may still take effect.

@@ -183,6 +183,9 @@ impl Sending<'_> {
             failures.extend(failure.map(|failure| (file.position, failure)));
         }
         self.record(states).await?;
+        if !failures.is_empty() {
+            Box::pin(self.free_unseen_names(files)).await?;
+        }
         if refusal.is_some() {
             self.note_site(refusal.as_ref()).await;
         }

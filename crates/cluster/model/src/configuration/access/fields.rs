@@ -24,7 +24,7 @@ const INTEGRATION_SETTINGS: Declarations = &[
     (
         NO_ACCESS_EFFECT,
         "after_send any_order ask_before_repeating base64 before_fetch before_send canonical_line_ends cipher
-         compression content_type data_sets digest downloads encryption endpoint files_in_flight folder form_field
+         collects_files compression content_type data_sets digest downloads encryption endpoint files_in_flight folder form_field
          from holidays idempotent idle_timeout ignore_times in_order keep_local key_transport kms_key larger_than
          max_connections max_inflation max_rate max_size method oauth_client_id oauth_scope older_than openas2_mic
          ordered_reads our_name our_receipt_url passive_ports proxy proxy_user read_back receipt receipt_timeout

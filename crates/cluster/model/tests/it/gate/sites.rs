@@ -113,3 +113,21 @@ fn versions_and_triggers_keep_their_order_across_aliases() {
     send_file(&mut state, first, 0);
     assert_eq!(gate::left_out(&state, first, 0)[&0], "transfer 2 has delivered a later version");
 }
+
+#[test]
+fn the_first_step_keeps_an_unseen_name_until_it_frees_it_or_a_year_has_passed() {
+    let mut state = cluster(vec![send()]);
+    let id = arrives(&mut state, "x", 1);
+    let [name, first, second] = [1, 2, 3].map(|byte| Sha256([byte; 32]));
+    let mut user_after = |value| {
+        change(&mut state, id, RunChange::MarkAtSite { source: FetchedFile::UNSEEN_NAMES, name, value });
+        state.runs.user_of_unseen_name(name, state.clock_ms())
+    };
+    assert_eq!(user_after(first), Some(first));
+    assert_eq!(user_after(second), Some(first));
+    assert_eq!(user_after(FetchedFile::FREE_NAME), None);
+    assert_eq!(user_after(second), Some(second));
+
+    let user_in = |days: u64| reloaded(&state).runs.user_of_unseen_name(name, state.clock_ms() + days * DAY_MS);
+    assert_eq!([366, 400].map(user_in), [Some(second), None]);
+}
