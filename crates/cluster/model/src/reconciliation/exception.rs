@@ -23,7 +23,7 @@ pub struct Exception {
     pub earlier: Option<TransferId>,
     /// Some destination has got the file, possibly by another delivery.
     pub has_arrived: bool,
-    /// Only a part of the file has arrived at this destination.
+    /// Only a part of the file has arrived at this destination, or that is an account which has not delivered what it got.
     pub is_partial: bool,
     pub values: NamedValues,
 }

@@ -7,7 +7,7 @@ use super::addressee::Addressee;
 use super::fact::{ClosureKind, Fact, FactKind};
 use super::ledger::FileLedger;
 use super::obligation::{Discharge, Obligation};
-use super::recording::{PARTS_MAX, is_recording, record};
+use super::recording::{is_recording, record};
 use crate::ids::TransferId;
 use crate::names::AccountName;
 use crate::outcomes::{OnwardNews, OnwardWork};
@@ -77,6 +77,7 @@ impl FileLedger<'_> {
     /// Only reports call this. For the gate, the receiving account has the file.
     pub(super) fn defer_to_receivers(&mut self, facts: &[Fact], until_ms: u64) {
         let all: Vec<_> = progress_before(facts, until_ms).collect();
+        let unrecorded = self.unrecorded_receivers();
         let is_first_copy = |one: &&mut Obligation<'_>| one.is_delivered() && !one.is_repetition;
         for one in self.obligations.iter_mut().filter(is_first_copy).filter(|one| one.opened_ms.is_some()) {
             let parts: Vec<_> = all.iter().filter(|part| one.is_handover(part.work)).collect();
@@ -85,19 +86,22 @@ impl FileLedger<'_> {
             }
         }
 
-        // A row records only the first receivers of a large step. The others count together, if any is open or undelivered.
-        let is_large =
-            |run| self.copies.iter().any(|copy| copy.handover.run == run && copy.handover.parts as usize > PARTS_MAX);
+        // A row records only the first receivers of a large step. The others count together.
         let is_unrecorded = |part: &&Progress<'_>| {
-            (part.work.successor.is_some() || is_large(part.work.run))
+            (part.work.successor.is_some() || unrecorded.iter().any(|one| one.run() == Some(part.work.run)))
                 && !self.obligations.iter().any(|one| one.is_handover(part.work))
         };
         let others: Vec<_> = all.iter().filter(is_unrecorded).collect();
+        let (followed, unfollowed): (Vec<_>, Vec<_>) =
+            unrecorded.into_iter().partition(|one| others.iter().any(|part| one.run() == Some(part.work.run)));
+        self.obligations.extend(unfollowed);
+
         let Some(opened_ms) = others.iter().map(|part| part.first_ms).min() else { return };
         let mut rest = Obligation::new(&Addressee::Undecided, Some(opened_ms));
         rest.defer_to(&others);
-        if let Some((_, discharge @ Discharge::Delivered)) = &mut rest.end {
-            *discharge = Discharge::Ended(ClosureKind::Void, "");
+        // Otherwise these files have gone to receivers that count already.
+        if followed.is_empty() && rest.is_delivered() {
+            rest.end = Some((rest.changed_ms(), Discharge::Ended(ClosureKind::Void, "")));
         }
         self.obligations.push(rest);
     }

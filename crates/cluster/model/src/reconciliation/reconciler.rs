@@ -139,6 +139,7 @@ impl Reconciler {
         let facts = facts_of(row);
         self.check_completeness(row, &facts);
         let mut ledger = FileLedger::of(&facts, until_ms);
+        self.check_receivers(&ledger);
         ledger.defer_to_receivers(&facts, until_ms);
         self.list_late_refusals(row, &facts, &ledger);
         self.list_unused_links(row, &ledger);
@@ -170,7 +171,9 @@ impl Reconciler {
             if let Some(kind) = one.exception_kind().filter(|_| !contests.iter().any(|contest| contest.overrules(one)))
             {
                 let has_lost_part = kind == ExceptionKind::Deleted && row.mark() == Some(&Undelivered::PartGone);
-                let is_partial = (one.has_arrival && !has_got_whole_file(&ledger, one.destination)) || has_lost_part;
+                let is_partial = (one.has_arrival && !has_got_whole_file(&ledger, one.destination))
+                    || has_lost_part
+                    || one.is_handed_on;
                 let mut exception = Exception { has_arrived, is_partial, ..self.exception(row, one, kind) };
                 if is_stopped_repetition(&ledger, one) {
                     exception.reason.push_str("; this was a repetition, and the destination has the file");
@@ -213,6 +216,19 @@ impl Reconciler {
                 row,
                 "the file's record is full: upload the file again if a schedule keeps sending it",
             );
+        }
+    }
+
+    /// An account that the row does not name may be among the further receivers of a large step.
+    fn check_receivers(&mut self, ledger: &FileLedger<'_>) {
+        let Some(wanted @ Addressee::Account(_)) = &self.scope.destination else { return };
+        if ledger.obligations.iter().any(|one| one.destination == wanted) {
+            return;
+        }
+        for one in ledger.unrecorded_receivers() {
+            if self.scope.sees(one.account) && one.end.is_none_or(|(at_ms, _)| at_ms >= self.scope.since_ms) {
+                self.add_gap(RecordGap::of_row(RecordGapKind::Truncated, one.changed_ms(), one.changed_ms()));
+            }
         }
     }
 

@@ -2,6 +2,7 @@
 
 mod closures;
 mod copies;
+mod distributions;
 mod mailbox;
 
 use super::addressee::Addressee;

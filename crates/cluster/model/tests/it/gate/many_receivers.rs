@@ -1,8 +1,8 @@
 //! Steps that give more files to other accounts than the row of a transfer records.
 
-use flotilla_model::reconciliation::ExceptionKind;
+use flotilla_model::reconciliation::{Addressee, ExceptionKind, Reconciler, ReconciliationScope};
 
-use super::later_runs::{guard, remove, report};
+use super::later_runs::{guard, remove, report, upload};
 use super::*;
 use crate::holds::{holds, reject};
 
@@ -61,10 +61,12 @@ fn a_sender_is_open_until_the_last_part_is_accepted_or_rejected() {
         let mut accepted = state.clone();
         decide_next(&mut accepted, true);
         assert!(!report(&accepted).has_open() && report(&accepted).exceptions.is_empty());
+        assert_eq!(report(&accepted).destinations[&Addressee::Undecided].delivered_once.count, 1);
 
         decide_next(&mut state, false);
         assert!(!report(&state).has_open() && report(&state).balances());
         assert_eq!(report(&state).exceptions[0].kind, ExceptionKind::Rejected);
+        assert_eq!(report(&state).exceptions[0].for_sender().map(|one| one.kind), Some(ExceptionKind::Failed));
     }
 }
 
@@ -95,4 +97,16 @@ fn parts_that_the_last_receivers_lose_before_their_schedules_are_listed() {
     }
     passes(&mut state, 61_000);
     assert!(report(&state).exceptions.iter().any(|one| one.kind == ExceptionKind::Deleted));
+}
+
+#[test]
+fn the_report_for_a_receiver_that_the_row_does_not_name_has_a_gap() {
+    let state = published(PARTS, true);
+    for (receiver, balances) in [("r0", true), ("r202", false)] {
+        let destination = Some(Addressee::Account(receiver.to_owned()));
+        let mut reconciler =
+            Reconciler::new(ReconciliationScope { until_ms: u64::MAX, destination, ..Default::default() });
+        reconciler.add(upload(&state));
+        assert_eq!(reconciler.finish().balances(), balances, "{receiver}");
+    }
 }
