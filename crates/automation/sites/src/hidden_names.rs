@@ -57,6 +57,12 @@ impl Session {
         Ok(listed)
     }
 
+    /// The same text for all sites that reach this path with the same login, however they divide it between address and step.
+    pub fn place_of(&self, path: &str) -> String {
+        let user = self.settings().user.as_deref().unwrap_or_default();
+        format!("{user}@{}:{}/{}", self.address.host.to_lowercase(), self.address.port, join(&self.address.path, path))
+    }
+
     /// The address of the server and its base folder.
     pub fn base_address(&self) -> &str {
         self.address.url.as_str()

@@ -124,3 +124,25 @@ async fn a_name_is_used_again_at_an_api_only_if_head_has_shown_a_file() -> Resul
     }
     Ok(())
 }
+
+#[tokio::test]
+async fn a_hidden_file_keeps_its_name_however_the_step_is_written() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    let habits = [Habit::DeniesFinalNames, Habit::RenamesOntoFiles, Habit::Forbids(Operation::List)];
+    let triggering = "name={counter} trigger=READY";
+    for (site, settings, first, second) in [
+        ("trigger", "", triggering, triggering),
+        ("replacing", "", "name=pay replaces", "name=pay"),
+        ("mistaken", "collects_files=true", "name=pay", "name=pay"),
+    ] {
+        let _server = scene.sender(site, settings, &habits).await?;
+        scene.run(&format!("route set alice --step 'send site={site} {first}'")).await?;
+        assert_eq!(scene.process(&format!("{site}1"), "first").await?, "");
+
+        scene.run(&format!("site set {site} collects_files=false")).await?;
+        scene.run(&format!("route set alice --step 'send site={site} {second}'")).await?;
+        let failure = scene.process(&format!("{site}2"), "second").await?;
+        assert!(failure.contains("might overwrite"), "{site}: {failure}");
+    }
+    Ok(())
+}

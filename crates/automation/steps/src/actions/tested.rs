@@ -112,8 +112,8 @@ impl StepRun<'_> {
         if self.needs_visible_names(step) {
             let without_triggers = &checked[..checked.len().min(paths.len())];
             untested += &self.check_visible_names(&step.site, &session, without_triggers).await?;
-            Box::pin(self.check_unseen_names(step, &session, without_triggers)).await?;
         }
+        Box::pin(self.check_unseen_names(step, &session, checked, &[])).await?;
         let remark = (checked.len() < targets.len())
             .then(|| format!("Only the first {} names were checked at {}.", checked.len(), step.site));
         let at_site = self.files.iter().zip(&paths).map(|(one, path)| TestedFile {

@@ -27,7 +27,7 @@ impl FetchedFile {
     pub(crate) const RECENT_FILES: Sha256 = Sha256([0xfe; 32]);
     /// Like [`Self::UNCERTAIN_DOWNLOADS`], for downloads that could be payments. The gate holds these if their contents are known.
     pub const DOWNLOADS_WITH_AMOUNTS: Sha256 = Sha256([0xfd; 32]);
-    /// The source of the marks for names that `send` has used in a folder that shows no files. The value of a mark stands for the step,
+    /// The source of the marks for names that `send` has used in a folder that shows no files. The value of a mark stands for the delivery,
     /// and the first one keeps the name.
     pub const UNSEEN_NAMES: Sha256 = Sha256([0xfc; 32]);
     /// The value that frees such a name.

@@ -60,6 +60,12 @@ fn check_distinct<'a>(paths: impl IntoIterator<Item = &'a FilePath>) -> Result<(
     })
 }
 
+/// A name with one of these placeholders cannot be that of another file.
+fn has_unique_names(step: &SendStep) -> bool {
+    const UNIQUE: [&str; 4] = ["{counter", "{transfer", "{event", "{sha256"];
+    step.name.iter().chain(&step.folder).any(|text| UNIQUE.iter().any(|one| text.contains(*one)))
+}
+
 impl StepRun<'_> {
     /// Reuses an idle connection, except in a retry or a test.
     pub(super) async fn connect(&self, site: &str) -> Result<Session, StepFailure> {
@@ -203,11 +209,9 @@ impl StepRun<'_> {
         })
     }
 
-    /// Whether a site that hides its names is refused. A name with one of these placeholders cannot be that of another file.
+    /// Whether a site that hides its names is refused.
     pub(super) fn needs_visible_names(&self, step: &SendStep) -> bool {
-        const UNIQUE: [&str; 4] = ["{counter", "{transfer", "{event", "{sha256"];
-        let is_unique = step.name.iter().chain(&step.folder).any(|text| UNIQUE.iter().any(|one| text.contains(*one)));
-        !step.replaces && !is_unique && self.state().parameters.asks_when_in_doubt()
+        !step.replaces && !has_unique_names(step) && self.state().parameters.asks_when_in_doubt()
     }
 
     /// The end of a failure's message, which names the files that are in doubt or delivered.

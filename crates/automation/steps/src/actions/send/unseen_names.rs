@@ -10,7 +10,7 @@ use flotilla_routes::SendStep;
 use flotilla_sites::{Session, SiteError};
 use ring::digest::{SHA256, digest};
 
-use super::{Outgoing, SendPart, Sending};
+use super::{Outgoing, SendPart, Sending, has_unique_names};
 use crate::actions::{StepFailure, StepRun};
 
 /// The mark of a folder that has described a delivered file.
@@ -25,7 +25,12 @@ fn hash(text: &str) -> Sha256 {
 }
 
 fn name_at(session: &Session, path: &str) -> Sha256 {
-    hash(&format!("{} {path}", session.base_address()))
+    hash(&session.place_of(path))
+}
+
+/// The value with which a delivery keeps its name.
+fn mark_of(file: &Outgoing) -> Sha256 {
+    hash(&file.delivery.id)
 }
 
 fn may_be_hidden(site: &str, path: &str) -> String {
@@ -36,9 +41,25 @@ fn may_be_hidden(site: &str, path: &str) -> String {
 }
 
 impl StepRun<'_> {
-    /// The value with which this step keeps its names.
-    fn own_mark(&self) -> Sha256 {
-        hash(&self.steps.idempotency_key(&self.work.event, self.index))
+    fn has_folder_mark(&self, source: Sha256, mark: Sha256) -> bool {
+        self.state().runs.fetched().get(&(source, mark)).is_some()
+    }
+
+    /// The source of the folder's marks, or `None` if its answers need no check. All folders of a pattern share one source.
+    fn unproven_folder(&self, step: &SendStep, session: &Session) -> Option<Sha256> {
+        let state = self.state();
+        let is_checked = session.may_replace_unseen()
+            && (!has_unique_names(step) || step.trigger.is_some())
+            && state.parameters.asks_when_in_doubt()
+            && state.formats().has(Feature::OutsideServers);
+        let folder = step.folder.as_deref().unwrap_or_default();
+        let source = is_checked.then(|| hash(&format!("sent names {} {} {folder}", step.site, session.base_address())));
+        source.filter(|source| !self.has_folder_mark(*source, RELIABLE))
+    }
+
+    /// Whether only the cluster's memory can tell that a name is taken. A step remembers also if it may replace, because settings change.
+    fn keeps_names(&self, step: &SendStep, session: &Session) -> bool {
+        self.unproven_folder(step, session).is_some_and(|source| !self.has_folder_mark(source, NEEDS_LISTING))
     }
 
     fn user_of_name(&self, session: &Session, path: &str) -> Option<Sha256> {
@@ -46,38 +67,23 @@ impl StepRun<'_> {
         state.runs.user_of_unseen_name(name_at(session, path), state.clock_ms())
     }
 
-    /// Whether only the cluster's memory can tell that a name is taken.
-    fn keeps_names(&self, step: &SendStep, session: &Session) -> bool {
-        !session.settings().collects_files
-            && self.unproven_folder(step, session).is_some_and(|source| !self.has_folder_mark(source, NEEDS_LISTING))
+    /// Whether the path may have the hidden file of a delivery other than `own`, which the step must not replace.
+    fn may_overwrite(&self, step: &SendStep, session: &Session, path: &str, own: Option<Sha256>) -> bool {
+        !step.replaces
+            && !session.settings().collects_files
+            && self.user_of_name(session, path).is_some_and(|user| Some(user) != own)
+            && self.keeps_names(step, session)
     }
 
-    fn is_kept_by_other(&self, session: &Session, path: &str) -> bool {
-        self.user_of_name(session, path).is_some_and(|user| user != self.own_mark())
-    }
-
-    fn has_folder_mark(&self, source: Sha256, mark: Sha256) -> bool {
-        self.state().runs.fetched().get(&(source, mark)).is_some()
-    }
-
-    /// The source of the folder's marks, or `None` if its answers need no check. All folders of a pattern share one source.
-    fn unproven_folder(&self, step: &SendStep, session: &Session) -> Option<Sha256> {
-        let folder = step.folder.as_deref().unwrap_or_default();
-        let source = hash(&format!("sent names {} {} {folder}", step.site, session.base_address()));
-        let is_checked = session.may_replace_unseen()
-            && self.needs_visible_names(step)
-            && self.state().formats().has(Feature::OutsideServers);
-        (is_checked && !self.has_folder_mark(source, RELIABLE)).then_some(source)
-    }
-
-    /// Fails if the site reports a name as free, but lists it or may hide its file.
+    /// Fails if the site reports a name as free, but lists it or may hide its file. `own` has the marks of the deliveries, if any.
     pub(in crate::actions) async fn check_unseen_names(
         &self,
         step: &SendStep,
         session: &Session,
         paths: &[String],
+        own: &[Sha256],
     ) -> Result<(), StepFailure> {
-        let Some(source) = self.unproven_folder(step, session) else { return Ok(()) };
+        let Some(source) = self.unproven_folder(step, session).filter(|_| !step.replaces) else { return Ok(()) };
         let listed = match session.listed_among(paths).await {
             Ok(listed) => listed,
             Err(error) if self.has_folder_mark(source, NEEDS_LISTING) => return Err(error.into()),
@@ -90,8 +96,9 @@ impl StepRun<'_> {
                 return Err(SiteError::Exists(path).into());
             }
         }
-        if self.keeps_names(step, session) {
-            for path in paths.iter().filter(|path| self.is_kept_by_other(session, path)) {
+
+        for (index, path) in paths.iter().enumerate() {
+            if self.may_overwrite(step, session, path, own.get(index).copied()) {
                 match session.shows_file(path).await {
                     Some(true) => {}
                     Some(false) => return Err(StepFailure::permanent(may_be_hidden(&step.site, path))),
@@ -104,59 +111,57 @@ impl StepRun<'_> {
 }
 
 impl Sending<'_> {
-    fn unproven_folder(&self) -> Option<Sha256> {
-        self.run.unproven_folder(self.shipment.step, &self.session).filter(|_| self.shipment.part == SendPart::Files)
-    }
-
-    /// The server itself protects the names of `shown` from now on.
-    async fn mark_folder(&self, source: Sha256, mark: Sha256, shown: &[Outgoing]) -> Result<(), StepFailure> {
-        let mut commands = vec![self.run.command(RunChange::MarkAtSite { source, name: mark, value: mark })];
-        commands.extend(self.marking(shown.iter().filter(|file| self.keeps(file)), FetchedFile::FREE_NAME));
-        self.run.propose_together(&commands).await.map(drop)
-    }
-
     pub(super) async fn refuse_unseen_names(&self, files: &[Outgoing]) -> Result<(), StepFailure> {
-        if self.shipment.part != SendPart::Files {
-            return Ok(());
-        }
-        let paths: Vec<String> = files.iter().map(|file| file.delivery.path.clone()).collect();
-        self.run.check_unseen_names(self.shipment.step, &self.session, &paths).await
+        let paths: Vec<_> = files.iter().map(|file| file.delivery.path.clone()).collect();
+        let own: Vec<_> = files.iter().map(mark_of).collect();
+        self.run.check_unseen_names(self.shipment.step, &self.session, &paths, &own).await
     }
 
-    fn keeps(&self, file: &Outgoing) -> bool {
-        self.run.user_of_name(&self.session, &file.delivery.path).is_some_and(|user| user == self.run.own_mark())
+    fn marking(&self, file: &Outgoing, value: Sha256) -> Command {
+        let name = name_at(&self.session, &file.delivery.path);
+        self.run.command(RunChange::MarkAtSite { source: FetchedFile::UNSEEN_NAMES, name, value })
     }
 
-    fn marking<'f>(&self, files: impl Iterator<Item = &'f Outgoing>, value: Sha256) -> Vec<Command> {
-        let names = files.map(|file| name_at(&self.session, &file.delivery.path));
-        let marks = names.map(|name| RunChange::MarkAtSite { source: FetchedFile::UNSEEN_NAMES, name, value });
-        marks.map(|mark| self.run.command(mark)).collect()
+    /// `None` unless the file keeps its name.
+    fn freeing(&self, file: &Outgoing) -> Option<Command> {
+        let is_kept = self.run.user_of_name(&self.session, &file.delivery.path) == Some(mark_of(file));
+        is_kept.then(|| self.marking(file, FetchedFile::FREE_NAME))
     }
 
-    /// Keeps the names of files that are about to be committed. Returns the failure if another run has been faster.
+    /// Keeps the names of files that are about to be committed. Returns the failure if another delivery has been faster.
     pub(super) async fn keep_unseen_names(&self, files: &[Outgoing]) -> Result<Option<StepFailure>, StepFailure> {
-        if self.shipment.part != SendPart::Files || !self.run.keeps_names(self.shipment.step, &self.session) {
+        let step = self.shipment.step;
+        if !self.run.keeps_names(step, &self.session) {
             return Ok(None);
         }
-        let commands = self.marking(files.iter(), self.run.own_mark());
+        let commands: Vec<_> = files.iter().map(|file| self.marking(file, mark_of(file))).collect();
         self.run.propose_together(&commands).await?;
-        let taken = files.iter().find(|file| self.run.is_kept_by_other(&self.session, &file.delivery.path));
+        let is_taken =
+            |file: &&Outgoing| self.run.may_overwrite(step, &self.session, &file.delivery.path, Some(mark_of(file)));
         // The next attempt can tell a server that shows the other file from one that hides it.
-        Ok(taken.map(|file| StepFailure::retryable(format!("another run has just sent {}", file.delivery.path))))
+        let failure = |file: &Outgoing| StepFailure::retryable(format!("{} has just been sent", file.delivery.path));
+        Ok(files.iter().find(is_taken).map(failure))
     }
 
     /// Frees the names of the files that are known not to have arrived.
     pub(super) async fn free_unseen_names(&self, files: &[Outgoing]) -> Result<(), StepFailure> {
         let known = self.run.deliveries();
-        let is_unused =
-            |file: &&Outgoing| known.state_of(file.position) == DeliveryState::NotDelivered && self.keeps(file);
-        let commands = self.marking(files.iter().filter(is_unused), FetchedFile::FREE_NAME);
+        let unsent = files.iter().filter(|file| known.state_of(file.position) == DeliveryState::NotDelivered);
+        let commands: Vec<_> = unsent.filter_map(|file| self.freeing(file)).collect();
         if commands.is_empty() { Ok(()) } else { self.run.propose_together(&commands).await.map(drop) }
+    }
+
+    /// The server itself protects the names of `shown` from now on.
+    async fn mark_folder(&self, source: Sha256, mark: Sha256, shown: &[Outgoing]) -> Result<(), StepFailure> {
+        let mut commands = vec![self.run.command(RunChange::MarkAtSite { source, name: mark, value: mark })];
+        commands.extend(shown.iter().filter_map(|file| self.freeing(file)));
+        self.run.propose_together(&commands).await.map(drop)
     }
 
     /// Records whether the site shows the files that it has just received.
     pub(super) async fn note_unseen_names(&self, files: &[Outgoing]) -> Result<(), StepFailure> {
-        let Some(source) = self.unproven_folder() else { return Ok(()) };
+        let source = self.run.unproven_folder(self.shipment.step, &self.session);
+        let Some(source) = source.filter(|_| self.shipment.part == SendPart::Files) else { return Ok(()) };
         let known = self.run.deliveries();
         let mut paths = Vec::new();
         for file in files {
