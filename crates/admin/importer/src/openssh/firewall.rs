@@ -23,13 +23,34 @@ fn has_word(line: &str, wanted: &[&str]) -> bool {
     line.split([' ', '\t', ',', '{', '}']).any(|word| wanted.contains(&word))
 }
 
+/// The place of a rule in its file.
+#[derive(Default)]
+struct RulePlace {
+    is_in_nat_table: bool,
+    is_in_other_chain: bool,
+}
+
+impl RulePlace {
+    /// Reads the next line, and returns whether it may apply to connections to the host itself.
+    fn is_inbound(&mut self, line: &str) -> bool {
+        const OTHER_CHAINS: [&str; 5] = ["forward", "output", "postrouting", "docker", "libvirt"];
+        if line.starts_with('*') {
+            self.is_in_nat_table = line.trim() == "*nat";
+        }
+        let words: Vec<_> = line.split_whitespace().collect();
+        if let Some(pair) = words.windows(2).rfind(|pair| ["-A", "-I", "chain", "hook"].contains(&pair[0])) {
+            self.is_in_other_chain = OTHER_CHAINS.iter().any(|name| pair[1].to_lowercase().contains(name));
+        }
+        !self.is_in_nat_table && !self.is_in_other_chain
+    }
+}
+
 /// A rule without a port applies to all ports, or leads to a chain that may open sshd's.
 fn limits_ssh(line: &str, ports: &[&str]) -> bool {
     let names_port = has_word(line, &["dport", "--dport", "--dports", "--destination-port"]);
     let is_other_protocol = has_word(line, &["udp", "icmp", "icmpv6", "ipv6-icmp"]) && !has_word(line, &["tcp"]);
     let is_local = has_word(line, &["127.0.0.0/8", "127.0.0.1/8", "127.0.0.1/32", "127.0.0.1", "::1", "::1/128"]);
     has_word(line, &["-s", "--source", "saddr", "--match-set"])
-        && !has_word(line, &["FORWARD", "OUTPUT", "POSTROUTING", "masquerade", "ufw-user-forward", "ufw-user-output"])
         && (has_word(line, ports) || !(names_port || is_other_protocol || is_local))
 }
 
@@ -59,8 +80,9 @@ pub(super) fn check(files: &dyn HostFiles, config: &Config) -> Result<(), Obstac
         if !seen.insert(path.clone()) {
             continue;
         }
+        let mut place = RulePlace::default();
         for line in host::read(files, &path)?.unwrap_or_default().lines().filter(|line| host::is_rule(line)) {
-            if limits_ssh(line, &ports) {
+            if place.is_inbound(line) && limits_ssh(line, &ports) {
                 return refusal(&path);
             }
             paths.extend(included(files, line)?);
@@ -69,7 +91,7 @@ pub(super) fn check(files: &dyn HostFiles, config: &Config) -> Result<(), Obstac
 
     for name in host::list(files, ZONES)?.into_iter().filter(|name| wildcards::matches("*.xml", name)) {
         let path = format!("{ZONES}/{name}");
-        if host::read(files, &path)?.is_some_and(|text| text.contains("<source")) {
+        if host::read(files, &path)?.is_some_and(|text| text.contains("<source ")) {
             return refusal(&path);
         }
     }

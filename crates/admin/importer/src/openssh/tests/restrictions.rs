@@ -51,12 +51,18 @@ fn unknown_conditions_disable_the_account() {
 }
 
 #[test]
-fn firewall_rules_are_found_in_included_files_unless_they_concern_other_ports() {
+fn firewall_rules_are_found_in_included_files_unless_they_concern_other_traffic() {
     let host =
         |rule: &str| Host::new().with("/etc/nftables.conf", "include \"nft/*.nft\"").with("/etc/nft/a.nft", rule);
     assert_blocked(&host("ip saddr 192.0.2.0/24 tcp dport 22 accept"), "UsePAM yes", "/etc/nft/a.nft may limit");
-    let (_, finding) = host("ip saddr 192.0.2.0/24 tcp dport 5432 accept").ann("UsePAM yes");
-    assert!(!finding.contains("reach sshd"), "{finding}");
+    for rule in [
+        "ip saddr 192.0.2.0/24 tcp dport 5432 accept",
+        "chain guests {\ntype filter hook forward priority 0;\nip saddr 192.0.2.0/24 accept",
+        "*filter\n-A DOCKER-USER -s 192.0.2.0/24 -j RETURN",
+    ] {
+        let (_, finding) = host(rule).ann("UsePAM yes");
+        assert!(!finding.contains("reach sshd"), "{finding}");
+    }
 }
 
 #[test]
