@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::answer_notices::note_answer_end;
-use super::receivers::OnwardNews;
+use super::receivers::{HANDOVERS_MAX, OnwardNews};
 use super::settling::settle_soon;
 use super::shared_links::LinkUse;
 use super::watch::{FileOutcome, OutcomeWatch, watch_of_answer, watches_of};
@@ -97,6 +97,11 @@ pub(crate) fn note_place(state: &mut State, one: &WorkFile) {
 fn note_own_place(state: &mut State, one: &WorkFile) {
     if watches_of(state, one.file.transfer).next().is_some() && is_awaited(state, one) {
         change(state, &one.account, one.file.transfer, |_, row| {
+            let is_full = row.succession.handovers.len() >= HANDOVERS_MAX;
+            if is_full && one.account != row.account && row.work.places.iter().all(|other| other.account != one.account)
+            {
+                return;
+            }
             row.work.places.retain(|other| other != one);
             row.work.places.insert(0, one.clone());
             let mut count = 0;

@@ -314,10 +314,8 @@ pub(super) fn note_news_of_successor(
     if single.is_some() {
         set_news(state, sender, index, with_result(known, news));
     } else if is_new && handovers.len() < HANDOVERS_MAX {
-        // The receiver's other files may have been counted on an earlier day, which a further delivery must not repeat.
-        let shared = &handovers[index];
-        let receiver = if news == OnwardNews::Delivered { &shared.receiver } else { &successor.account }.clone();
-        let work = OnwardWork { receiver, successor: Some(own), news, ..shared.clone() };
+        let work =
+            OnwardWork { receiver: successor.account.clone(), successor: Some(own), news, ..handovers[index].clone() };
         state.note_onward_work(sender.file.transfer, &work);
         sender.succession.handovers.push(work);
     }

@@ -1,7 +1,7 @@
 //! Deliveries to an account whose own runs take the file further. A report counts them only when that account has finished, so that
 //! a sender's day does not close over a payment that is lost there.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::addressee::Addressee;
 use super::fact::{ClosureKind, Fact, FactKind};
@@ -21,10 +21,13 @@ struct Progress<'a> {
     at_ms: u64,
     /// The time at which the work has continued after an end.
     reopened_ms: Option<u64>,
+    /// The handover has left a shared one. Its receiver's other files may have been counted on an earlier day.
+    is_further: bool,
 }
 
 fn progress_before(facts: &[Fact], until_ms: u64) -> impl Iterator<Item = Progress<'_>> {
     let mut latest = BTreeMap::<_, Progress<'_>>::new();
+    let mut sharing_runs = BTreeSet::new();
     for fact in facts.iter().take_while(|fact| fact.at_ms < until_ms) {
         match &fact.kind {
             FactKind::Onward(work) => {
@@ -34,7 +37,10 @@ fn progress_before(facts: &[Fact], until_ms: u64) -> impl Iterator<Item = Progre
                     _ => Some(fact.at_ms),
                 });
                 let first_ms = latest.get(&key).map_or(fact.at_ms, |former| former.first_ms);
-                latest.insert(key, Progress { work, first_ms, at_ms: fact.at_ms, reopened_ms });
+                sharing_runs.extend(work.is_shared().then_some(work.run));
+                let is_new_further = work.successor.is_some() && sharing_runs.contains(&work.run);
+                let is_further = latest.get(&key).map_or(is_new_further, |former| former.is_further);
+                latest.insert(key, Progress { work, first_ms, at_ms: fact.at_ms, reopened_ms, is_further });
             }
             FactKind::Truncated { .. } => latest.retain(|_, one| one.work.news != OnwardNews::Open),
             _ => {}
@@ -44,6 +50,10 @@ fn progress_before(facts: &[Fact], until_ms: u64) -> impl Iterator<Item = Progre
 }
 
 impl Obligation<'_> {
+    fn is_first_copy(&self) -> bool {
+        self.is_delivered() && !self.is_repetition && self.opened_ms.is_some()
+    }
+
     fn is_handover(&self, work: &OnwardWork) -> bool {
         self.run() == Some(work.run)
             && matches!(self.destination, Addressee::Account(name) if name == work.receiver.as_str())
@@ -77,34 +87,42 @@ impl FileLedger<'_> {
     /// Only reports call this. For the gate, the receiving account has the file.
     pub(super) fn defer_to_receivers(&mut self, facts: &[Fact], until_ms: u64) {
         let all: Vec<_> = progress_before(facts, until_ms).collect();
-        let unrecorded = self.unrecorded_receivers();
-        let is_first_copy = |one: &&mut Obligation<'_>| one.is_delivered() && !one.is_repetition;
-        for one in self.obligations.iter_mut().filter(is_first_copy).filter(|one| one.opened_ms.is_some()) {
-            let parts: Vec<_> = all.iter().filter(|part| one.is_handover(part.work)).collect();
+        let mut unrecorded = self.unrecorded_receivers();
+        let is_recorded =
+            |part: &&Progress<'_>| !part.is_further && self.obligations.iter().any(|one| one.is_handover(part.work));
+        let (recorded, others): (Vec<_>, Vec<_>) = all.iter().partition(is_recorded);
+        for one in self.obligations.iter_mut().filter(|one| one.is_first_copy()) {
+            let parts: Vec<_> = recorded.iter().copied().filter(|part| one.is_handover(part.work)).collect();
             if !parts.is_empty() {
                 one.defer_to(&parts);
             }
         }
 
         // A row records only the first receivers of a large step. The others count together.
-        let is_unrecorded = |part: &&Progress<'_>| {
-            (part.work.successor.is_some() || unrecorded.iter().any(|one| one.run() == Some(part.work.run)))
-                && !self.obligations.iter().any(|one| one.is_handover(part.work))
-        };
-        let others: Vec<_> = all.iter().filter(is_unrecorded).collect();
-        let (followed, unfollowed): (Vec<_>, Vec<_>) =
-            unrecorded.into_iter().partition(|one| others.iter().any(|part| one.run() == Some(part.work.run)));
-        self.obligations.extend(unfollowed);
-
-        let Some(opened_ms) = others.iter().map(|part| part.first_ms).min() else { return };
-        let mut rest = Obligation::new(&Addressee::Undecided, Some(opened_ms));
-        rest.defer_to(&others);
-        // Otherwise these files have gone to receivers that count already.
-        if followed.is_empty() && rest.is_delivered() {
-            rest.end = Some((rest.changed_ms(), Discharge::Ended(ClosureKind::Void, "")));
+        for run in others.iter().map(|part| part.work.run).collect::<BTreeSet<_>>() {
+            let mut parts: Vec<_> = others.iter().copied().filter(|part| part.work.run == run).collect();
+            if let Some(rest) = unrecorded.iter_mut().find(|one| one.run() == Some(run)) {
+                if rest.is_first_copy() {
+                    rest.defer_to(&parts);
+                }
+            } else {
+                parts.retain(|part| part.work.successor.is_some());
+                unrecorded.extend(further_files(&parts));
+            }
         }
-        self.obligations.push(rest);
+        self.obligations.extend(unrecorded);
     }
+}
+
+/// The further files of receivers that count already. They appear only while they are open, or if one is not delivered.
+fn further_files(parts: &[&Progress<'_>]) -> Option<Obligation<'static>> {
+    let opened_ms = parts.iter().map(|part| part.first_ms).min()?;
+    let mut rest = Obligation::new(&Addressee::Undecided, Some(opened_ms));
+    rest.defer_to(parts);
+    if let Some((_, discharge @ Discharge::Delivered)) = &mut rest.end {
+        *discharge = Discharge::Ended(ClosureKind::Void, "");
+    }
+    Some(rest)
 }
 
 impl Transfer {

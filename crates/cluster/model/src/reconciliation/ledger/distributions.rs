@@ -18,7 +18,9 @@ impl<'a> FileLedger<'a> {
         for copy in self.copies.iter().rev().filter(|copy| copy.handover.parts as usize > PARTS_MAX) {
             let last = &self.obligations[copy.obligation];
             if found.iter().all(|one| one.work != last.work) && self.is_distributed(copy) {
-                found.push(Obligation { destination: &Addressee::Undecided, ..last.clone() });
+                let opened_ms =
+                    self.obligations.iter().filter(|one| one.work == last.work).filter_map(|one| one.opened_ms).min();
+                found.push(Obligation { destination: &Addressee::Undecided, opened_ms, ..last.clone() });
             }
         }
         found
