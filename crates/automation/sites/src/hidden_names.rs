@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::address::SiteAddress;
 use crate::error::{Result, SiteError};
 use crate::names::{check_path, join, split, temporary};
 use crate::protocol::SiteLink;
@@ -59,8 +60,11 @@ impl Session {
 
     /// The same text for all sites that reach this path with the same login, however they divide it between address and step.
     pub fn place_of(&self, path: &str) -> String {
+        // Standby servers have the files of the first one.
+        let first = self.site.config.urls.first().and_then(|url| SiteAddress::parse(url).ok());
+        let SiteAddress { host, port, base, .. } = first.as_ref().unwrap_or(&self.address);
         let user = self.settings().user.as_deref().unwrap_or_default();
-        format!("{user}@{}:{}/{}", self.address.host.to_lowercase(), self.address.port, join(&self.address.path, path))
+        format!("{user}@{}:{port}/{}", host.to_lowercase(), join(base.trim_matches('/'), path))
     }
 
     /// The address of the server and its base folder.

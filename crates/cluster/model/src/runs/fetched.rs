@@ -66,9 +66,10 @@ impl Runs {
             self.fetched.insert(key, row);
         } else if version == FetchedFile::FREE_NAME {
             self.take_mark(key.0, key.1);
-        } else if self.user_of_unseen_name(key.1, now_ms).is_none() {
+        } else {
+            let version = self.user_of_unseen_name(key.1, now_ms).unwrap_or(version);
             self.forget_unseen_names(key.1, now_ms);
-            self.fetched.insert(key, FetchedFile { since_ms: now_ms, ..row });
+            self.fetched.insert(key, FetchedFile { version, since_ms: now_ms, ..row });
         }
     }
 

@@ -391,9 +391,11 @@ impl Sending<'_> {
             let length = wave_length(pending.iter().copied(), files_max);
             let files: Vec<_> = pending[..length].iter().map(|(position, _)| self.outgoing(*position)).collect();
             Box::pin(self.refuse_unseen_names(&files)).await?;
-            let end = Box::pin(self.deliver(&files)).await?;
-            Box::pin(self.note_unseen_names(&files)).await?;
-            match end {
+            let end = Box::pin(self.deliver(&files)).await;
+            if matches!(end, Ok(_) | Err(StepFailure::Failed { .. })) {
+                Box::pin(self.note_unseen_names(&files)).await?;
+            }
+            match end? {
                 WaveEnd::Delivered(words) => (pending, proof) = (&pending[length..], words),
                 WaveEnd::Overloaded { delivered, error } => {
                     (pending, files_max) = (&pending[delivered..], (length / OVERLOAD_DIVISOR).max(1));

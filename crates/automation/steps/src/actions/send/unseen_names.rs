@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use flotilla_actors::ports::ProposalError;
 use flotilla_model::{Command, DeliveryState, Feature, FetchedFile, RunChange, Sha256};
 use flotilla_routes::SendStep;
 use flotilla_sites::{Session, SiteError};
@@ -135,7 +136,9 @@ impl Sending<'_> {
             return Ok(None);
         }
         let commands: Vec<_> = files.iter().map(|file| self.marking(file, mark_of(file))).collect();
-        self.run.propose_together(&commands).await?;
+        for answer in self.run.propose_together(&commands).await? {
+            answer.map_err(ProposalError::Rejected)?;
+        }
         let is_taken =
             |file: &&Outgoing| self.run.may_overwrite(step, &self.session, &file.delivery.path, Some(mark_of(file)));
         // The next attempt can tell a server that shows the other file from one that hides it.
