@@ -4,7 +4,7 @@ use flotilla_model::reconciliation::{Addressee, ExceptionKind, Reconciler, Recon
 
 use super::later_runs::{guard, remove, report, upload};
 use super::*;
-use crate::holds::{holds, reject};
+use crate::holds::{hold_request, reject};
 
 const PARTS: u32 = 203;
 
@@ -46,7 +46,9 @@ fn decide_next(state: &mut State, is_accepted: bool) {
     if is_accepted {
         ended(state, run, WorkEnd::Done);
     } else {
-        holds(state, run, "large");
+        // `holds` would reload the large state each time.
+        propose(state, run, hold_request("large"));
+        ended(state, run, WorkEnd::Returned);
         state.apply(&reject(run, 1)).unwrap();
     }
 }
