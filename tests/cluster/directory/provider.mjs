@@ -5,17 +5,24 @@
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 
-const { default: exported, Provider = exported } = await import(process.env.PROVIDER);
+const { Provider } = await import(process.env.PROVIDER);
 const issuer = `https://localhost:${process.env.PORT}`;
 const groups = { olga: ['ft-ops', 'all'], ann: ['ft-partners'], "o'brien": ['ft-partners'], eve: ['visitors'] };
 const isLikeAdFs = Boolean(process.env.LIKE_AD_FS);
+const client = JSON.parse(process.env.CLIENT);
 const provider = new Provider(issuer, {
-  clients: [JSON.parse(process.env.CLIENT)],
+  clients: [client],
+  // By default, a client with a secret may omit PKCE, so the tests would not notice if Flotilla did.
+  pkce: { required: () => true },
   conformIdTokenClaims: !isLikeAdFs,
   claims: { openid: ['sub'], profile: ['preferred_username', 'groups'], email: ['email'] },
   features: { devInteractions: { enabled: true }, backchannelLogout: { enabled: true }, rpInitiatedLogout: { enabled: true } },
-  // A busy test machine may need more than the usual 2.5 s for a logout.
-  httpOptions: () => ({ signal: AbortSignal.timeout(30000) }),
+  // The provider's own dispatcher refuses loopback addresses, where the test's node receives the logout.
+  // A busy test machine may also need more than the usual 2.5 s.
+  fetch: (url, options) =>
+    String(url) === client.backchannel_logout_uri
+      ? fetch(url, { ...options, dispatcher: undefined, signal: AbortSignal.timeout(30000) })
+      : fetch(url, options),
   findAccount: async (_context, id) => ({
     accountId: id,
     claims: async () => ({ sub: id, preferred_username: id, groups: groups[id] ?? [], email: `${id}@example.org` }),

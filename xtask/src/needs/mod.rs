@@ -144,7 +144,7 @@ pub(crate) fn pip(folder: &str, wanted: &[&str]) -> Result<()> {
     require_tools(Tools { installer: Installer::Pip, folder, wanted })
 }
 
-/// `folder/node_modules` with the `wanted` packages, such as `ssh2@1.17.0`.
+/// `folder/node_modules` with the `wanted` packages, such as `ssh2@2.0.0`.
 pub(crate) fn npm(folder: &str, wanted: &[&str]) -> Result<()> {
     require_tools(Tools { installer: Installer::Npm, folder, wanted })
 }

@@ -16,10 +16,10 @@ pub(super) const NODE_FOLDER: &str = "target/tools/linters/node";
 /// If a new source file imports a package, add that package or its type stubs to one of these lists.
 const PYTHON_PACKAGES: &[&str] = &["ruff==0.17.8", "mypy==2.5.0"];
 const NODE_PACKAGES: &[&str] =
-    &["eslint@10.17.0", "@eslint/js@10.0.1", "globals@17.15.1", "typescript@7.1.2", "@types/node@20.19.43"];
+    &["eslint@10.17.0", "@eslint/js@10.0.1", "globals@17.16.0", "typescript@7.1.2", "@types/node@26.6.13"];
 
-/// ESLint's requirement, as major and minor version. Debian 12 has an older Node.js.
-const NODE_VERSION_MIN: (u32, u32) = (20, 19);
+/// The major version that the scripts are written for, and that `@types/node` describes. Debian has an older Node.js.
+const NODE_VERSION_MIN: u32 = 26;
 
 /// Installs what is missing. Returns the tools that can run, and the reasons why the rest cannot.
 pub(super) fn provide() -> Result<(Vec<Tool>, Vec<LeftOut>)> {
@@ -44,20 +44,19 @@ pub(super) fn provide() -> Result<(Vec<Tool>, Vec<LeftOut>)> {
 
 fn require_recent_node() -> Result<()> {
     let output = Command::new("node").arg("--version").output();
-    let version = output.ok().and_then(|output| parse_version(&String::from_utf8_lossy(&output.stdout)));
+    let version = output.ok().and_then(|output| major_version(&String::from_utf8_lossy(&output.stdout)));
     if version >= Some(NODE_VERSION_MIN) {
         return Ok(());
     }
-    let (major, minor) = NODE_VERSION_MIN;
     Err(LeftOut {
         checks: Tool::Eslint.to_string(),
-        cause: format!("Node.js {major}.{minor} or newer is not installed"),
-        remedy: "nvm install --lts".to_owned(),
+        cause: format!("Node.js {NODE_VERSION_MIN} or newer is not installed"),
+        remedy: format!("nvm install {NODE_VERSION_MIN}"),
     }
     .into())
 }
 
-fn parse_version(text: &str) -> Option<(u32, u32)> {
-    let mut numbers = text.strip_prefix('v')?.split('.').map(str::parse);
-    Some((numbers.next()?.ok()?, numbers.next()?.ok()?))
+fn major_version(text: &str) -> Option<u32> {
+    let (major, _) = text.strip_prefix('v')?.split_once('.')?;
+    major.parse().ok()
 }

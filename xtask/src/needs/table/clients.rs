@@ -184,7 +184,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
     },
     Need {
         name: "ssh2 and basic-ftp",
-        source: npm("target/tools/sftp-clients", &["ssh2@1.17.0", "basic-ftp@6.2.6"]),
+        source: npm("target/tools/sftp-clients", &["ssh2@2.0.0", "basic-ftp@6.2.8"]),
         tests: &[cluster(&[
             "ftps::rclone_and_libraries_work_with_their_defaults",
             "sftp::libraries::asyncssh_and_ssh2_keep_many_requests_in_flight",

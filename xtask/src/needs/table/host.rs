@@ -36,7 +36,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
     },
     Need {
         name: "axe-core",
-        source: npm("target/tools/axe", &["axe-core@4.14.1"]),
+        source: npm("target/tools/axe", &["axe-core@4.14.2"]),
         tests: &[cluster(&[
             "edge::invitation::",
             "console::accounts::the_tables_of_sessions_and_uploads_are_accessible",

@@ -28,7 +28,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
     },
     Need {
         name: "oidc-provider",
-        source: npm("target/tools/oidc-provider", &["oidc-provider@8.8.1"]),
+        source: npm("target/tools/oidc-provider", &["oidc-provider@9.17.0"]),
         tests: &[cluster(&["directory::sign_on::"])],
     },
     Need {
@@ -68,7 +68,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         tests: &[cluster(&["key_exchange::"])],
     },
     // Load balancers, partner servers, scanners, and readers of the tracking feed.
-    Need { name: "Azurite", source: npm("target/tools/azurite", &["azurite@3.35.0"]), tests: &[AZURITE] },
+    Need { name: "Azurite", source: npm("target/tools/azurite", &["azurite@3.38.0"]), tests: &[AZURITE] },
     Need {
         name: "Samba as a file server",
         source: Source::Debian(&[file("/usr/sbin/smbd", "samba"), program("smbclient", "smbclient")]),
