@@ -18,6 +18,9 @@ mod restart;
 
 use std::process::ExitCode;
 
+// Only its manifest matters.
+use flotilla_features as _;
+
 fn main() -> ExitCode {
     // Only the node uses this argument, to start its guard process.
     if std::env::args_os().nth(1).is_some_and(|argument| argument == flotilla_node::GUARD_ARGUMENT) {

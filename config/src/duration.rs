@@ -25,7 +25,7 @@ pub fn has_months(text: &str) -> bool {
 
 /// Subtracts the duration `text` from `now_ms`, using the UTC calendar. Returns `None` if the result is before 1970.
 pub(crate) fn before_ms(text: &str, now_ms: u64) -> Option<u64> {
-    let now = Timestamp::from_millisecond(now_ms.try_into().ok()?).ok()?.to_zoned(TimeZone::UTC);
+    let now = Timestamp::from_millisecond(now_ms.try_into().ok()?).ok()?.to_zoned_datetime(TimeZone::UTC);
     now.checked_sub(read(text)?).ok()?.timestamp().as_millisecond().try_into().ok()
 }
 

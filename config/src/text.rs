@@ -92,11 +92,8 @@ fn is_blank(character: char) -> bool {
 }
 
 fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, TextError> {
-    let units = bytes.chunks_exact(2);
-    if !units.remainder().is_empty() {
-        return Err(TextError::DamagedUtf16);
-    }
-    let characters = char::decode_utf16(units.map(|pair| unit([pair[0], pair[1]])));
+    let (pairs, []) = bytes.as_chunks() else { return Err(TextError::DamagedUtf16) };
+    let characters = char::decode_utf16(pairs.iter().copied().map(unit));
     if characters.clone().any(|character| character.is_err()) {
         return Err(TextError::DamagedUtf16);
     }

@@ -6,7 +6,7 @@
 use jiff::civil::{Date, Time};
 use jiff::fmt::temporal::Pieces;
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 
 use crate::Mismatch;
 use crate::duration::{check_unambiguous, read};
@@ -34,7 +34,7 @@ pub struct TypedTime {
 }
 
 /// Parses a time. The zone of `now` applies if the text has no offset and names no zone.
-pub fn parse_time(text: &str, role: TimeRole, now: &Zoned) -> Result<TypedTime, Mismatch> {
+pub fn parse_time(text: &str, role: TimeRole, now: &ZonedDateTime) -> Result<TypedTime, Mismatch> {
     let text = text.trim();
     if let Ok(at) = text.parse() {
         return Ok(TypedTime { at, is_relative: false });
@@ -67,7 +67,7 @@ fn of_date(text: &str, role: TimeRole, zone: &TimeZone) -> Option<Timestamp> {
     instant(pieces.date(), pieces.time(), role, named.as_ref().unwrap_or(zone))
 }
 
-fn of_named_day(text: &str, role: TimeRole, now: &Zoned) -> Option<Timestamp> {
+fn of_named_day(text: &str, role: TimeRole, now: &ZonedDateTime) -> Option<Timestamp> {
     let (day, time) = match text.split_once(' ') {
         Some((day, clock)) => (day, Some(clock_time(clock)?)),
         None => (text, None),
@@ -117,7 +117,7 @@ fn of_duration(text: &str, words: &str, role: TimeRole, now: Timestamp) -> Resul
         return Err(Mismatch::new(message, "write the unit as \"min\" or \"months\""));
     }
     let is_back = back.is_some() || (forward.is_none() && role != TimeRole::Expiry);
-    let moved = now.to_zoned(TimeZone::UTC).checked_add(if is_back { span.negate() } else { span });
+    let moved = now.to_zoned_datetime(TimeZone::UTC).checked_add(if is_back { span.negate() } else { span });
     moved.map(|moved| moved.timestamp()).map_err(|_| Mismatch::new(format!("\"{text}\" is too far away"), REMEDY))
 }
 
@@ -148,7 +148,7 @@ mod tests {
     /// Half past midnight in Berlin, where the 29th has begun, while it is still the 28th in UTC.
     fn parsed(text: &str, role: TimeRole) -> Result<TypedTime, Mismatch> {
         let berlin = TimeZone::posix("CET-1CEST,M3.5.0,M10.5.0/3").unwrap();
-        parse_time(text, role, &"2026-12-28T23:30:00Z".parse::<Timestamp>().unwrap().to_zoned(berlin))
+        parse_time(text, role, &"2026-12-28T23:30:00Z".parse::<Timestamp>().unwrap().to_zoned_datetime(berlin))
     }
 
     fn check(is_relative: bool, cases: &[(&str, TimeRole, &str)]) {

@@ -143,7 +143,7 @@ async fn unless_ended<T>(work: impl Future<Output = Result<T>>) -> Result<T> {
 
 fn carry_out(cli: Cli) -> Result<()> {
     // This fails only if a provider is already installed, which is fine.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = flotilla_http_client::ring_provider().install_default();
     let runtime =
         tokio::runtime::Builder::new_multi_thread().enable_all().build().context("cannot start the runtime")?;
     match cli.command {

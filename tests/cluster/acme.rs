@@ -63,7 +63,7 @@ impl Stage {
     /// Fingerprint of the certificate that a node presents to partners.
     async fn shown(&self, index: usize) -> Result<String> {
         // Install the only crypto provider. This fails only if it is already installed.
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        let _ = flotilla_http_client::ring_provider().install_default();
         #[expect(clippy::disallowed_methods, reason = "a client for tests")]
         let client = reqwest::Client::builder().danger_accept_invalid_certs(true).tls_info(true).no_proxy().build()?;
         let answer = client.get(self.scene.cluster.nodes[index].transfer_url()).send().await?;

@@ -100,7 +100,7 @@ async fn nginx_passes_the_client_address_in_a_header() -> Result<()> {
     std::fs::write(&config, text)?;
     let _balancer = started("/usr/sbin/nginx", &["-e", "stderr", "-c"], &config, port).await?;
     // Install the only crypto provider. This fails only if it is already installed.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = flotilla_http_client::ring_provider().install_default();
     #[expect(clippy::disallowed_methods, reason = "a client for tests")]
     let client = reqwest::Client::builder().tls_danger_accept_invalid_certs(true).no_proxy().build()?;
     let url = format!("https://127.0.0.1:{port}/files");

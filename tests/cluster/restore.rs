@@ -34,11 +34,11 @@ async fn copies_from_different_times_converge_regardless_of_start_order() -> Res
         scene.cluster.wait_ready(index).await?;
         scene.upload(index, "alice", &format!("after-{index}"), b"old".to_vec()).await?;
     }
-    for index in 0..3 {
-        scene.cluster.nodes[index].stop(STOP_DEADLINE).await?;
+    for node in &mut scene.cluster.nodes {
+        node.stop(STOP_DEADLINE).await?;
     }
-    for index in 0..3 {
-        copy(&backup.path().join(index.to_string()), &scene.cluster.nodes[index].dir)?;
+    for (index, node) in scene.cluster.nodes.iter().enumerate() {
+        copy(&backup.path().join(index.to_string()), &node.dir)?;
     }
     for index in 0..2 {
         scene.cluster.start_node(index)?;

@@ -132,8 +132,8 @@ async fn a_node_that_missed_the_rotation_is_reported_and_can_be_repaired() -> Re
     assert!(taken.status.success(), "{}", String::from_utf8_lossy(&taken.stderr));
     scene.cluster.start_node(2)?;
     scene.settled().await?;
-    for index in 0..3 {
-        let log = scene.cluster.nodes[index].log_tail(100_000);
+    for (index, node) in scene.cluster.nodes[..3].iter().enumerate() {
+        let log = node.log_tail(100_000);
         assert!(!log.contains(digits), "node {index} has written the secret to its log");
     }
     Ok(())

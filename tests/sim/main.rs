@@ -75,7 +75,6 @@ use zone_failover::{USUAL_CASES, ZONE_CASES};
 /// Stop after this many failed seeds. Running more would only waste time.
 const FAILURES_MAX: usize = 10;
 
-#[expect(clippy::print_stdout, reason = "the test's report")]
 fn run_seeds(seeds_by_default: u64, test: &str, run: impl Fn(u64) -> Result<Trace, Failure> + Sync) {
     let failed = seeds::run_all(seeds::wanted(seeds_by_default), FAILURES_MAX, |seed| {
         let Failure { violation, trace } = match run(seed) {

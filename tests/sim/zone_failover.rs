@@ -96,7 +96,6 @@ pub(crate) async fn live(world: &Arc<World>, case: ZoneCase) {
     }
 }
 
-#[expect(clippy::print_stdout, reason = "the test's report")]
 async fn fail_over(world: &Arc<World>, case: ZoneCase) -> Result<(), String> {
     if world.primary() != Some(NodeId(1)) {
         return Err(format!("the primary is {:?} before the fault", world.primary()));

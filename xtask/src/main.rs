@@ -39,6 +39,8 @@ mod upgrade_test;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
+// Only its manifest matters.
+use flotilla_features as _;
 
 #[derive(Parser)]
 #[command(name = "cargo xtask", about = "Development tasks for this repository")]

@@ -13,10 +13,11 @@ type Further = (u64, Option<u64>, Option<u64>);
 /// The age of the contact with a former primary, and whether the sender lacks a majority.
 type Contacts = (Option<u64>, bool);
 
-pub(super) fn encode(heartbeat: &Heartbeat) -> Result<Bytes, postcard::Error> {
+pub(super) fn encode(heartbeat: &Heartbeat) -> Result<Bytes, flotilla_model::PositionalWriteError> {
     let further: Further = (heartbeat.fitness.work_stalled_ms, heartbeat.majority_round_trip_us, heartbeat.unix_ms);
     let contacts: Contacts = (heartbeat.former_primary_age_ms, heartbeat.lacks_majority);
-    postcard::to_extend(&(heartbeat, further, heartbeat.current, contacts), vec![FORMAT_VERSION]).map(Bytes::from)
+    postcard::serialize_with_flavor(&(heartbeat, further, heartbeat.current, contacts), vec![FORMAT_VERSION])
+        .map(Bytes::from)
 }
 
 /// Decodes a heartbeat received on the liveness connection.

@@ -92,7 +92,7 @@ fn retry_pauses_respect_ca_rate_limits() {
     let refusal = |retry_after_ms| OrderRefusal { reason: String::new(), retry_after_ms };
     let after = |count, retry_after_ms| {
         let failure = AcmeFailure { count, reason: String::new(), failed_ms: 0, next_ms: 0 };
-        let wanted = AcmeCertificate { failure: Some(failure).filter(|_| count > 0), ..AcmeCertificate::default() };
+        let wanted = AcmeCertificate { failure: (count > 0).then_some(failure), ..AcmeCertificate::default() };
         AcmeCore::pause_ms(&wanted, &refusal(retry_after_ms)) / MINUTE_MS
     };
     assert_eq!([0, 1, 2, 3, 4, 5, 99].map(|count| after(count, None)), [1, 5, 15, 60, 180, 720, 720]);

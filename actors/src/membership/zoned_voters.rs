@@ -86,7 +86,7 @@ fn choose<'a>(members: &[ZonedMember<'a>], keep: NodeId) -> Vec<ZonedMember<'a>>
 #[cfg(test)]
 mod tests {
     use rand::rngs::StdRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
 
     use super::*;
 

@@ -19,7 +19,7 @@ pub fn tls_client_config(authorities: &[impl AsRef<Path>]) -> Result<rustls::Cli
             roots.add(certificate.with_context(|| format!("{} is not a PEM file", file.display()))?)?;
         }
     }
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(flotilla_http_client::ring_provider());
     let config = rustls::ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?
         .with_root_certificates(roots)

@@ -78,7 +78,7 @@ impl ServiceManager {
     /// Sends a keep-alive each time `status` returns.
     pub(crate) async fn keep(&self, status: impl AsyncFn() -> String) -> Infallible {
         if self.socket.is_none() {
-            return std::future::pending().await;
+            std::future::pending::<()>().await;
         }
         let every = self.watchdog.map_or(TELL_EVERY, |watchdog| TELL_EVERY.min(watchdog / 3));
         let mut ticks = tokio::time::interval(every);

@@ -87,6 +87,7 @@ impl PlanArguments {
 
 fn main() -> Result<()> {
     // This fails only if a provider is already installed, which is fine.
+    #[expect(deprecated, reason = "the rivals are measured with the same provider as Flotilla")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
     let command = Cli::parse().command;

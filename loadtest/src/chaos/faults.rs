@@ -1,7 +1,7 @@
 //! The faults and changes of a round, and the scenario lines for each.
 
 use clap::ValueEnum;
-use rand::Rng;
+use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 

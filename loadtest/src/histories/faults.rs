@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use anyhow::Result;
 use rand::seq::SliceRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use super::partner::Period;

@@ -1,7 +1,7 @@
 //! Generates the steps of a history. They depend only on the seed and the history's number.
 
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use super::clients::Protocol;

@@ -56,7 +56,7 @@ pub(super) async fn add_sites_and_schedule(testbed: &Testbed, arguments: &Partne
         }
     })
     .await?;
-    let month = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC).month();
+    let month = jiff::Timestamp::now().to_zoned_datetime(jiff::tz::TimeZone::UTC).month();
     let cron = format!("0 6 1 {} *", (month + 5) % 12 + 1);
     let set = [
         "schedule",

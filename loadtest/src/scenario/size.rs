@@ -3,7 +3,7 @@
 use std::fmt;
 
 use anyhow::{Result, ensure};
-use rand::Rng;
+use rand::RngExt;
 use serde::Deserialize;
 use serde::de::{self, Deserializer, Visitor};
 
@@ -58,7 +58,7 @@ impl Size {
         }
     }
 
-    pub(crate) fn draw(&self, random: &mut impl Rng) -> u64 {
+    pub(crate) fn draw(&self, random: &mut impl RngExt) -> u64 {
         match self {
             Self::Fixed(size) => size.0,
             Self::LogNormal(LogNormal { median, sigma, max }) => {

@@ -12,7 +12,7 @@ use anyhow::{Context, Result, ensure};
 use flotilla_api::{EventView, Page};
 use flotilla_local_cluster::wait_until;
 use futures::future::try_join_all;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use reqwest::{Method, RequestBuilder};
 use rustix::fs::{CWD, RenameFlags, renameat_with};

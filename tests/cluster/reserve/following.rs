@@ -74,8 +74,8 @@ async fn either_site_shows_the_possible_loss_while_the_other_is_gone() -> Result
     let last = reserve_where(&scene, 0, "the reserve is back", is_back).await?;
     assert_eq!(scene.node_status(RESERVE).await?.files.blobs, 5);
 
-    for index in 0..=RESERVE {
-        scene.cluster.nodes[index].kill()?;
+    for node in &mut scene.cluster.nodes[..=RESERVE] {
+        node.kill()?;
     }
     scene.cluster.start_node(RESERVE)?;
     let alone =

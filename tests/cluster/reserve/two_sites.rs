@@ -12,8 +12,8 @@ async fn both_of_two_running_sites_fail_their_checks() -> Result<()> {
     let mut scene = with_reserve(&[]).await?;
     scene.cluster.nodes[RESERVE].kill()?;
     scene.run("servers remove 3").await?;
-    for index in 0..RESERVE {
-        scene.cluster.nodes[index].kill()?;
+    for node in &mut scene.cluster.nodes[..RESERVE] {
+        node.kill()?;
     }
     run_on(&scene, RESERVE, "reserve promote --force --yes").await?;
     start_promoted(&mut scene, RESERVE).await?;

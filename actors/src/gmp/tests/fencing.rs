@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use flotilla_model::{NodeId, SessionId};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::failover::{DetectorSettings, Effect, FailoverConfig, FailoverCore, Observed};
 use crate::gmp::PoolConfig;

@@ -27,7 +27,7 @@ impl Row<'_> {
 fn separator(text: &str) -> u8 {
     let header = text.lines().find(|line| line.contains(char::is_alphanumeric)).unwrap_or_default();
     let count = |separator: &u8| header.bytes().filter(|byte| byte == separator).count();
-    [b',', b';', b'\t'].into_iter().rev().max_by_key(count).unwrap_or(b',')
+    b",;\t".iter().copied().rev().max_by_key(count).unwrap_or(b',')
 }
 
 pub(crate) fn rows(text: &str) -> Result<Vec<Row<'_>>> {

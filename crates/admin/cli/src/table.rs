@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use comfy_table::{ContentArrangement, TableComponent, presets};
+use comfy_table::{ContentArrangement, LineStyle, presets};
 
 /// The overhead per column: two spaces and a separator.
 const BESIDE_COLUMN: usize = 3;
@@ -102,9 +102,9 @@ pub(crate) fn table_with_zones<const COLUMNS: usize>(
 
 fn render(header: &[&str], mut rows: Vec<Vec<String>>) -> String {
     let mut table = comfy_table::Table::new();
-    table.load_preset(presets::UTF8_HORIZONTAL_ONLY).set_content_arrangement(ContentArrangement::Disabled);
     // Lines between rows double the height and add no information.
-    table.remove_style(TableComponent::HorizontalLines).remove_style(TableComponent::MiddleIntersections);
+    table.load_style(presets::UTF8_HORIZONTAL_ONLY.row_separator(LineStyle::none()));
+    table.set_content_arrangement(ContentArrangement::Disabled);
     table.set_header(header.to_vec());
     let terminal = table.width().map(usize::from).filter(|_| !IS_WIDE.load(Ordering::Relaxed));
     let is_shortened = terminal.is_some_and(|width| fit(header, &mut rows, width));

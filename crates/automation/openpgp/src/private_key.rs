@@ -12,7 +12,8 @@ use pgp::{
     ser::Serialize,
     types::{CompressionAlgorithm, Password, S2kParams, SecretParams, SigningKey, StringToKey, Tag, Timestamp},
 };
-use rand_core_06::OsRng;
+use rand::rand_core::UnwrapErr;
+use rand::rngs::SysRng;
 use zeroize::Zeroizing;
 
 use crate::{
@@ -78,7 +79,7 @@ impl PrivateKey {
                 .subkey(subkey)
                 .build()
                 .map_err(PgpError::create)?;
-            let mut key = parameters.generate(OsRng).map_err(PgpError::create)?;
+            let mut key = parameters.generate(&mut UnwrapErr(SysRng)).map_err(PgpError::create)?;
             date_self_signatures(&mut key, now)?;
             Self::new(key)
         })

@@ -16,7 +16,8 @@ use pgp::{
     ser::Serialize,
     types::{CompressionAlgorithm::ZLIB, KeyVersion, Password, SigningKey, Tag},
 };
-use rand_core_06::OsRng;
+use rand::rand_core::UnwrapErr;
+use rand::rngs::SysRng;
 
 use crate::{
     PgpError, PrivateKey, PublicKey,
@@ -46,15 +47,25 @@ pub fn encrypt(
         let all_accept =
             |accepts: fn(&Signature) -> bool| to.iter().all(|key| key.validity.preferences.iter().any(accepts));
         let cipher = if all_accept(|key| key.preferred_symmetric_algs().contains(&AES256)) { AES256 } else { AES128 };
-        let session_key = cipher.new_session_key(OsRng);
+        let session_key = cipher.new_session_key(&mut UnwrapErr(SysRng));
         let mut recipients = Vec::new();
         for key in to {
             let primary = &key.signed.primary_key;
             let packet = match &key.validity.choose(KeyUsage::Encrypt, now_ms, &|_| true)?.subkey {
-                Some(subkey) => {
-                    PublicKeyEncryptedSessionKey::from_session_key_v3(OsRng, &session_key, cipher, subkey, false)
-                }
-                None => PublicKeyEncryptedSessionKey::from_session_key_v3(OsRng, &session_key, cipher, primary, false),
+                Some(subkey) => PublicKeyEncryptedSessionKey::from_session_key_v3(
+                    &mut UnwrapErr(SysRng),
+                    &session_key,
+                    cipher,
+                    subkey,
+                    false,
+                ),
+                None => PublicKeyEncryptedSessionKey::from_session_key_v3(
+                    &mut UnwrapErr(SysRng),
+                    &session_key,
+                    cipher,
+                    primary,
+                    false,
+                ),
             };
             let packet = packet.map_err(|_| PgpError::UnsupportedAlgorithm(key.fingerprint()))?;
             packet.to_writer_with_header(&mut recipients).map_err(PgpError::create)?;
@@ -69,7 +80,8 @@ pub fn encrypt(
             let compressed = ZlibEncoder::new(plain, Compression::default());
             plain = Box::new(Packet::new(Tag::CompressedData, vec![ZLIB.into()], compressed));
         }
-        let encrypted = cipher.stream_encryptor(OsRng, session_key.as_ref(), plain).map_err(PgpError::create)?;
+        let encrypted =
+            cipher.stream_encryptor(&mut UnwrapErr(SysRng), session_key.as_ref(), plain).map_err(PgpError::create)?;
         let encrypted = Packet::new(Tag::SymEncryptedProtectedData, vec![PROTECTED_DATA_VERSION], encrypted);
         write_message(recipients.as_slice().chain(encrypted), output, armor)
     })
@@ -128,8 +140,8 @@ fn write_message(packets: impl Read, output: &mut dyn Write, armor: bool) -> Res
 fn signing(key: &PrivateKey, now_ms: u64) -> Result<(&dyn SigningKey, SignatureConfig), PgpError> {
     let key = key.signing_key(now_ms)?;
     // The library implements its trait for this box, but not for the bare reference.
-    let mut config =
-        SignatureConfig::from_key(OsRng, &Box::new(key), SignatureType::Binary).map_err(PgpError::create)?;
+    let mut config = SignatureConfig::from_key(&mut UnwrapErr(SysRng), &Box::new(key), SignatureType::Binary)
+        .map_err(PgpError::create)?;
     // A signature that is older than its key is invalid, and the key may have been created on a machine whose clock is ahead.
     let time = timestamp(now_ms.max(u64::from(key.created_at().as_secs()) * 1000));
     let mut data =

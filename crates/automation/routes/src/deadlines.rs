@@ -68,12 +68,12 @@ pub fn next_deadlines(
     rule: &DeadlineRule,
     now_ms: u64,
     count: usize,
-) -> Result<Vec<jiff::Zoned>, SettingError> {
+) -> Result<Vec<jiff::ZonedDateTime>, SettingError> {
     let local = zone(rule.time_zone.as_deref())?;
     let time_zone = local.time_zone();
     let table = timetable(rule, local, holidays(state, rule)?)?;
     let times = std::iter::successors(table.next_after(now_ms), |due_ms| table.next_after(*due_ms));
-    Ok(times.take(count).map(|due_ms| flotilla_clock::from_ms(due_ms).to_zoned(time_zone.clone())).collect())
+    Ok(times.take(count).map(|due_ms| flotilla_clock::from_ms(due_ms).to_zoned_datetime(time_zone.clone())).collect())
 }
 
 /// The first deadline after `after_ms`.

@@ -203,7 +203,7 @@ impl<'a> Placeholders<'a> {
 
     fn time(&self, format: &str, zone: &str, offset: Option<DayOffset<'_>>) -> Result<String, NamingError> {
         let zone = Zone::parse(zone).map_err(|error| NamingError::UnknownZone(error.to_string()))?.time_zone();
-        let mut at = Timestamp::from_millisecond(self.at_ms as i64).unwrap_or_default().to_zoned(zone);
+        let mut at = Timestamp::from_millisecond(self.at_ms as i64).unwrap_or_default().to_zoned_datetime(zone);
         if let Some(offset) = offset {
             let holidays = match offset.calendar.zip(self.lookups) {
                 Some((name, lookups)) => crate::schedule::holidays(&lookups.integrations, name)

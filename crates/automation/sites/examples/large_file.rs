@@ -136,8 +136,11 @@ fn rclone(remote: &str, options: &[&str]) -> [Command; 2] {
 }
 
 fn site(url: String, [user, secret]: [&str; 2], settings: SiteSettings) -> Result<Site> {
-    let tls =
-        rustls::ClientConfig::builder().with_root_certificates(rustls::RootCertStore::empty()).with_no_client_auth();
+    let tls = rustls::ClientConfig::builder_with_provider(flotilla_http_client::ring_provider().into())
+        .with_safe_default_protocol_versions()
+        .expect("ring has both versions")
+        .with_root_certificates(rustls::RootCertStore::empty())
+        .with_no_client_auth();
     Ok(Site::new(SiteConfig {
         urls: vec![url],
         settings: SiteSettings { user: Some(user.into()), skip_checksum: true, ..settings },

@@ -31,7 +31,7 @@ impl Holidays {
     /// The end, in UTC, of the last year for which single dates are listed. `None` if all holidays recur.
     pub fn end_ms(&self) -> Option<u64> {
         let next_year = self.dates.last()?.last_of_year().tomorrow().ok()?;
-        u64::try_from(next_year.to_zoned(jiff::tz::TimeZone::UTC).ok()?.timestamp().as_millisecond()).ok()
+        u64::try_from(next_year.to_zoned_datetime(jiff::tz::TimeZone::UTC).ok()?.timestamp().as_millisecond()).ok()
     }
 
     pub fn contains(&self, date: Date) -> bool {

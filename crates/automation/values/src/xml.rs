@@ -21,7 +21,7 @@ const KEPT_BYTES_MAX: usize = 4096;
 /// The currency of a sum's first amount.
 struct SumCurrency<'a> {
     paths: &'a [XmlPath],
-    first: Option<Vec<u8>>,
+    first: Option<String>,
 }
 
 impl SumCurrency<'_> {
@@ -32,8 +32,7 @@ impl SumCurrency<'_> {
             return false;
         }
         let Ok(Some(currency)) = tag.try_get_attribute("Ccy") else { return false };
-        let code: &[u8] = &currency.value;
-        self.first.get_or_insert_with(|| code.to_vec()).as_slice() != code
+        *self.first.get_or_insert_with(|| currency.value.to_string()) != currency.value
     }
 }
 
@@ -50,13 +49,9 @@ struct Document<'a> {
     is_text_cut: bool,
 }
 
-fn text_of(bytes: &[u8]) -> Result<&str, ReadProblem> {
-    str::from_utf8(bytes).map_err(|_| ReadProblem::NotText(Charset::UTF_8))
-}
-
 fn resolved(reference: &BytesRef<'_>) -> Result<String, ReadProblem> {
     let text = match reference.resolve_char_ref() {
-        Ok(None) => quick_xml::escape::resolve_xml_entity(text_of(reference)?).map(str::to_owned),
+        Ok(None) => quick_xml::escape::resolve_xml_entity(reference).map(str::to_owned),
         number => number.ok().flatten().map(String::from),
     };
     text.ok_or(ReadProblem::Malformed("an entity is unknown"))
@@ -70,7 +65,7 @@ impl Document<'_> {
             _ if tag.name().as_ref().len() > NAME_BYTES_MAX => {
                 return Err(ReadProblem::TooLarge { what: "name", bytes_max: NAME_BYTES_MAX });
             }
-            _ => self.open.push(text_of(tag.local_name().as_ref())?.to_owned()),
+            _ => self.open.push(tag.local_name().as_ref().to_owned()),
         }
         self.has_root = true;
         self.leaf = Some(position);
@@ -91,8 +86,8 @@ impl Document<'_> {
             let malformed = ReadProblem::Malformed("an attribute cannot be read");
             let attribute = attribute.map_err(|_| malformed.clone())?;
             let value = attribute.normalized_value(XmlVersion::Implicit1_0).map_err(|_| malformed)?;
-            if !attribute.key.as_ref().starts_with(b"xmlns:") {
-                let name = text_of(attribute.key.local_name().into_inner())?;
+            if !attribute.key.as_ref().starts_with("xmlns:") {
+                let name = attribute.key.local_name().into_inner();
                 self.searches.iter_mut().for_each(|search| search.offer(open, Some(name), &Ok(&*value), position));
             }
         }
@@ -135,8 +130,8 @@ impl Document<'_> {
                 self.end(position);
             }
             Event::End(_) => self.end(position),
-            Event::Text(text) => self.append(text_of(text)?)?,
-            Event::CData(text) => self.append(text_of(text)?)?,
+            Event::Text(text) => self.append(text)?,
+            Event::CData(text) => self.append(text)?,
             Event::GeneralRef(reference) => self.append(&resolved(reference)?)?,
             Event::DocType(_) => return Err(ReadProblem::Doctype),
             Event::Comment(_) | Event::Decl(_) | Event::PI(_) => {}
@@ -153,6 +148,7 @@ impl Document<'_> {
 /// The library's own messages quote the file.
 fn problem_of(error: &quick_xml::Error) -> ReadProblem {
     ReadProblem::Malformed(match error {
+        quick_xml::Error::Encoding(_) => return ReadProblem::NotText(Charset::UTF_8),
         quick_xml::Error::IllFormed(IllFormedError::MismatchedEndTag { .. } | IllFormedError::UnmatchedEndTag(_)) => {
             "an end tag does not match its start tag"
         }

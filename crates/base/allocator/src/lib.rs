@@ -11,8 +11,6 @@ use std::hint::black_box;
 #[cfg_attr(not(debug_assertions), global_allocator)]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// `mi_option_arena_max_object_size` in mimalloc 3; the bindings have no constant for it.
-const ARENA_MAX_OBJECT_SIZE: libmimalloc_sys::mi_option_t = 45;
 /// Larger allocations get their own mapping, which is unmapped on free. Otherwise the 19 MiB used to hash a password would stay resident.
 const ARENA_MAX_OBJECT_KIB: std::ffi::c_long = 4096;
 /// Just large enough to get dedicated pages, which are released on free. The pages are never touched.
@@ -22,7 +20,7 @@ const BREATH_BYTES: usize = 640 << 10;
 #[expect(unsafe_code, reason = "allocator options can only be set through a C call")]
 pub fn set_up() {
     // SAFETY: the function only stores a number in a table, and ignores unknown options.
-    unsafe { libmimalloc_sys::mi_option_set(ARENA_MAX_OBJECT_SIZE, ARENA_MAX_OBJECT_KIB) }
+    unsafe { libmimalloc_sys::mi_option_set(libmimalloc_sys::mi_option_arena_max_object_size, ARENA_MAX_OBJECT_KIB) }
 }
 
 /// The allocations of this process so far. Only debug builds count them, because all threads share the counter.

@@ -12,11 +12,21 @@ use reqwest::header::CONNECTION;
 use reqwest::redirect::Policy;
 use reqwest::{Client, ClientBuilder, RequestBuilder, StatusCode, Url};
 use rustls::ClientConfig;
+use rustls::crypto::CryptoProvider;
 
 pub use proxy_variables::{ProxyVariableError, check_proxy_variables, ignored_proxy_exceptions};
 
 /// The default limit for name resolution, the connection, a proxy's response and the TLS handshake together.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The algorithms of ring. `flotilla_pki::crypto_provider` adds the post-quantum key exchange to them.
+#[expect(
+    deprecated,
+    reason = "rustls deprecates it for lacking that exchange, and ring is this project's one provider"
+)]
+pub fn ring_provider() -> CryptoProvider {
+    rustls::crypto::ring::default_provider()
+}
 
 /// The kind of server that a client talks to. The kind decides whether the proxy variables of the environment apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

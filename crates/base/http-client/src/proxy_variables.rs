@@ -65,7 +65,8 @@ fn proxy_url(value: &str) -> Option<Url> {
     if address.rsplit_once('@').is_some_and(|(login, _)| login.contains(['/', '?', '#'])) {
         return None;
     }
-    let proxy = Matcher::builder().all(value.to_owned()).build().intercept(&"http://example.org".parse().ok()?)?;
+    let proxy =
+        Matcher::builder().all(value.to_owned()).build_strict().ok()?.intercept(&"http://example.org".parse().ok()?)?;
     let url = Url::parse(&proxy.uri().to_string()).ok()?;
     (matches!(url.scheme(), "http" | "https") && url.username().is_empty()).then_some(url)
 }

@@ -65,7 +65,7 @@ impl Language {
         let wish = |item: &str| {
             let (tag, weight) = item.split_once(';').unwrap_or((item, "q=1"));
             let weight: f32 = weight.split_once('=')?.1.trim().parse().ok()?;
-            Some((Self::find(tag.trim())?, weight)).filter(|_| weight > 0.0)
+            (weight > 0.0).then_some((Self::find(tag.trim())?, weight))
         };
         let wishes = header.split(',').take(WISHES_MAX).filter_map(wish);
         wishes.reduce(|best, next| if next.1 > best.1 { next } else { best }).map(|(language, _)| language)

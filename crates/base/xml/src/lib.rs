@@ -47,7 +47,7 @@ pub enum XmlError {
 /// elements that declare a namespace.
 pub fn parse(text: &str, nodes_max: u32) -> Result<Document<'_>, XmlError> {
     measure(text, nodes_max)?;
-    let options = ParsingOptions { allow_dtd: false, nodes_limit: nodes_max };
+    let options = ParsingOptions { allow_dtd: false, nodes_limit: nodes_max, ..ParsingOptions::default() };
     Document::parse_with_options(text, options).map_err(|error| match error {
         roxmltree::Error::NodesLimitReached => XmlError::TooManyNodes(nodes_max),
         // The parser's message can quote a name of any length.

@@ -17,7 +17,9 @@ pub(crate) enum EntryCodecError {
     UnknownKind { kind: u8 },
     /// The membership is malformed.
     #[error("malformed membership in a log entry")]
-    Membership(#[from] postcard::Error),
+    Membership(#[from] flotilla_model::PositionalReadError),
+    #[error("the membership cannot be encoded")]
+    UnwritableMembership(#[from] flotilla_model::PositionalWriteError),
 }
 
 /// Encodes a payload as its kind and bytes. A batch is not copied.
@@ -25,9 +27,7 @@ pub(crate) fn encode(payload: &EntryPayload) -> Result<(u8, Pieces), EntryCodecE
     Ok(match payload {
         EntryPayload::Blank => (KIND_BLANK, Pieces::default()),
         EntryPayload::Normal(batch) => (KIND_BATCH, batch.0.clone()),
-        EntryPayload::Membership(membership) => {
-            (KIND_MEMBERSHIP, Bytes::from(postcard::to_allocvec(membership)?).into())
-        }
+        EntryPayload::Membership(membership) => (KIND_MEMBERSHIP, Bytes::from(postcard::to_vec(membership)?).into()),
     })
 }
 

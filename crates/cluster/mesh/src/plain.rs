@@ -116,7 +116,7 @@ pub(crate) async fn serve_if_plain(
 }
 
 pub(crate) async fn send(stream: &mut (impl AsyncWrite + Unpin), message: &impl PlainMessage) -> io::Result<()> {
-    let body = postcard::to_extend(message, Vec::new()).map_err(io::Error::other)?;
+    let body = postcard::to_vec(message).map_err(io::Error::other)?;
     if body.len() > BODY_MAX_BYTES {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, "the message is too long"));
     }

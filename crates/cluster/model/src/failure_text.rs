@@ -45,7 +45,7 @@ mod tests {
     #[test]
     fn a_failure_is_encoded_like_its_message() {
         let failed: Result<u8, FailureText> = Err("full".into());
-        assert_eq!(postcard::to_stdvec(&failed).unwrap(), b"\x01\x04full");
+        assert_eq!(postcard::to_vec(&failed).unwrap(), b"\x01\x04full");
         assert_eq!(serde_json::to_string(&failed).unwrap(), r#"{"Err":"full"}"#);
     }
 }

@@ -180,7 +180,7 @@ pub use change::{
     AffectedPartners, ChangeDescriber, ChangeDescription, ChangeEffect, FieldChange, FieldChangeKind, aligned,
     compare_fields, in_ranges, visible, without_secrets,
 };
-pub use command::{Command, EncodedCommand, EncodingError, VersionedRow};
+pub use command::{Command, EncodedCommand, EncodingError, PositionalReadError, PositionalWriteError, VersionedRow};
 pub use configuration::{
     Configuration, ConfigurationCommand, ConfigurationItem, ConfigurationRejection, FileItem, ManualReview,
     OverwrittenChange, Reference, Stated, Users,

@@ -265,7 +265,7 @@ mod tests {
             (Part::One(9).into(), &[0xac, 2, 9], r#"{"One":9}"#),
             (Part::Two(8, 9).into(), &[2, 8, 9], r#"{"Two":[8,9]}"#),
         ] {
-            assert_eq!(postcard::to_stdvec(&value).unwrap(), bytes);
+            assert_eq!(postcard::to_vec(&value).unwrap(), bytes);
             assert_eq!(postcard::from_bytes::<Whole>(bytes).unwrap(), value);
             assert_eq!(serde_json::to_string(&value).unwrap(), json);
             assert_eq!(serde_json::from_str::<Whole>(json).unwrap(), value);

@@ -291,10 +291,10 @@ mod tests {
     fn a_payload_round_trips_unchanged() {
         for bytes in [&b""[..], b"{}", &[0xff; 1000]] {
             let payload = Payload::new(bytes);
-            let encoded = postcard::to_stdvec(&payload).unwrap();
+            let encoded = postcard::to_vec(&payload).unwrap();
             assert_eq!(postcard::from_bytes::<Payload>(&encoded).unwrap(), payload);
         }
-        let long = postcard::to_stdvec(serde_bytes_like(&vec![0; Payload::MAX_LENGTH + 1])).unwrap();
+        let long = postcard::to_vec(serde_bytes_like(&vec![0; Payload::MAX_LENGTH + 1])).unwrap();
         assert!(postcard::from_bytes::<Payload>(&long).is_err());
     }
 
@@ -341,7 +341,7 @@ mod tests {
         assert!(payload.is_in_memory() && !moved.is_in_memory() && !clone.is_in_memory());
         assert_eq!(moved, payload);
         assert_eq!((moved.len(), moved.read().unwrap()), (payload.len(), payload.read().unwrap()));
-        assert_eq!(postcard::to_stdvec(&moved).unwrap(), postcard::to_stdvec(&payload).unwrap());
+        assert_eq!(postcard::to_vec(&moved).unwrap(), postcard::to_vec(&payload).unwrap());
         let hash = |payload: &Payload| {
             let mut hasher = FxHasher::default();
             payload.hash(&mut hasher);
@@ -374,13 +374,13 @@ mod tests {
             let payload = Payload::new(b"{\"order\":7}");
             payload.move_to(&(Shelf::holding(stored) as Arc<dyn PayloadFile>), 1);
             payload.read().unwrap_err();
-            postcard::to_stdvec(&payload).unwrap_err();
+            postcard::to_vec(&payload).unwrap_err();
         }
     }
 
     #[test]
     fn shared_bytes_are_not_copied() {
-        let whole = Bytes::from(postcard::to_stdvec(&[Payload::new(b"first"), Payload::new(b"second")]).unwrap());
+        let whole = Bytes::from(postcard::to_vec(&[Payload::new(b"first"), Payload::new(b"second")]).unwrap());
         let decode = || postcard::from_bytes::<[Payload; 2]>(&whole).unwrap();
         let lies_within = |payload: &Payload| whole.as_ptr_range().contains(&payload.read().unwrap().as_ptr());
         let shared = Payload::sharing(&whole, decode);

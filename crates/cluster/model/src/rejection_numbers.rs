@@ -267,7 +267,7 @@ mod tests {
     #[test]
     fn a_rejection_is_written_without_its_subject() {
         let rejection = Rejection::from(QuotaBytes { limit: 7 });
-        assert_eq!(postcard::to_stdvec(&rejection).unwrap(), [25, 7]);
+        assert_eq!(postcard::to_vec(&rejection).unwrap(), [25, 7]);
         assert_eq!(postcard::from_bytes::<Rejection>(&[25, 7]).unwrap(), rejection);
         assert_eq!(rejection.to_string(), "the account's quota of 7 bytes is exceeded");
     }

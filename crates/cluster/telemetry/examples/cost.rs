@@ -58,7 +58,7 @@ fn measure(what: &str, tracer: &Tracer, files: u64) {
 /// The single thread never yields, so nothing is exported during the measurement.
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), flotilla_telemetry::StartError> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(flotilla_http_client::ring_provider());
     let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
     let builder = builder.expect("ring has all that these need");
     let tls = builder.with_root_certificates(RootCertStore::empty()).with_no_client_auth();

@@ -2,7 +2,7 @@
 
 use flotilla_config::{TimeRole, parse_time};
 use jiff::tz::TimeZone;
-use jiff::{SignedDuration, Timestamp, Zoned};
+use jiff::{SignedDuration, Timestamp, ZonedDateTime};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -81,7 +81,7 @@ fn zone_named(name: &str) -> Option<(&'static str, TimeZone)> {
     Some((name, TimeZone::tzif(name, data).ok()?))
 }
 
-fn time_of(field: &'static str, text: &str, role: TimeRole, now: &Zoned) -> Result<Timestamp, PeriodError> {
+fn time_of(field: &'static str, text: &str, role: TimeRole, now: &ZonedDateTime) -> Result<Timestamp, PeriodError> {
     let parsed = parse_time(text, role, now);
     parsed.map(|time| time.at).map_err(|error| PeriodError::NoTime { field, message: error.message })
 }
@@ -99,7 +99,7 @@ impl ReconciliationQuery {
 
     pub fn period(&self, now: Timestamp) -> Result<ReportPeriod, PeriodError> {
         let (name, zone) = zone_named(self.time_zone.as_deref().unwrap_or("UTC")).ok_or(PeriodError::UnknownZone)?;
-        let (since, until) = self.bounds(&now.to_zoned(zone))?;
+        let (since, until) = self.bounds(&now.to_zoned_datetime(zone))?;
         if !(Timestamp::UNIX_EPOCH..=now).contains(&since) {
             return Err(PeriodError::OutOfRange { field: if self.since.is_some() { "since" } else { "day" } });
         }
@@ -109,7 +109,7 @@ impl ReconciliationQuery {
         Ok(ReportPeriod { since, until: until.min(now), time_zone: name.to_owned(), is_over: until <= now })
     }
 
-    fn bounds(&self, now: &Zoned) -> Result<(Timestamp, Timestamp), PeriodError> {
+    fn bounds(&self, now: &ZonedDateTime) -> Result<(Timestamp, Timestamp), PeriodError> {
         match (self.day.as_deref(), self.since.as_deref(), self.until.as_deref()) {
             (day, None, None) => {
                 let day = day.unwrap_or("today");
@@ -134,17 +134,17 @@ impl ReportPeriod {
     }
 
     pub fn local_time(&self, at: Timestamp) -> String {
-        at.to_zoned(self.zone()).strftime("%Y-%m-%d %H:%M:%S %Z").to_string()
+        at.to_zoned_datetime(self.zone()).strftime("%Y-%m-%d %H:%M:%S %Z").to_string()
     }
 
     pub fn first_day(&self) -> String {
-        self.since.to_zoned(self.zone()).date().to_string()
+        self.since.to_zoned_datetime(self.zone()).date().to_string()
     }
 
     pub fn last_day(&self) -> String {
         // A day begins at 01:00 where the clocks skip midnight.
         let last = self.until.checked_sub(SignedDuration::from_nanos(1)).unwrap_or(self.until);
-        last.max(self.since).to_zoned(self.zone()).date().to_string()
+        last.max(self.since).to_zoned_datetime(self.zone()).date().to_string()
     }
 }
 

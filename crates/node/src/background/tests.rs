@@ -69,7 +69,7 @@ const ENDS: &str = "upgrade";
 
 async fn node(loops: &Loops, dir: &std::path::Path) -> Node {
     // Another test in this process may have installed it already.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = flotilla_http_client::ring_provider().install_default();
     let [cluster_port, admin_port, transfer_port] = [(); 3].map(|()| flotilla_free_ports::free_port().unwrap());
     let name = "127.0.0.1".to_owned();
     let place = NodeLocation {

@@ -92,7 +92,7 @@ struct PlannedCopy {
 }
 
 /// The blobs that this node has copied, or why it could not.
-type CopyOutcome = Result<Vec<BlobId>, (BlobId, RepairError)>;
+type CopyOutcome = Result<Vec<BlobId>, (BlobId, Box<RepairError>)>;
 
 /// One batch of copies.
 struct CopyBatch {
@@ -117,7 +117,7 @@ impl Replication {
             stream::iter(large).map(|blob| self.copy_together(vec![blob], batch)).buffer_unordered(LARGE_AT_ONCE);
         outcomes.extend(large.collect::<Vec<_>>().await.into_iter().flatten());
         let has_advanced = outcomes.iter().flatten().any(|recorded| !recorded.is_empty());
-        let failures: Vec<(BlobId, RepairError)> = outcomes.into_iter().filter_map(Result::err).collect();
+        let failures: Vec<_> = outcomes.into_iter().filter_map(Result::err).collect();
         self.counters.failed.fetch_add(failures.len() as u64, Ordering::Relaxed);
         if let Some((blob, error)) = failures.first() {
             tracing::warn!(%blob, %error, copies = failures.len(), "a copy could not be made and will be retried");
@@ -214,7 +214,7 @@ impl Replication {
             Err(RepairError::Unwanted) => Ok(Vec::new()),
             Err(error) => {
                 batch.has_failed.store(true, Ordering::Relaxed);
-                Err((blob, error))
+                Err((blob, Box::new(error)))
             }
         }
     }

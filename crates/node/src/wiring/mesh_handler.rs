@@ -82,8 +82,8 @@ pub(super) fn encode_json(value: &impl Serialize) -> Result<Bytes, serde_json::E
 }
 
 /// Encodes a value, prefixed with the format version.
-pub(super) fn encode(value: &impl Serialize) -> Result<Bytes, postcard::Error> {
-    postcard::to_extend(value, vec![FORMAT_VERSION]).map(Bytes::from)
+pub(super) fn encode(value: &impl Serialize) -> Result<Bytes, flotilla_model::PositionalWriteError> {
+    postcard::serialize_with_flavor(value, vec![FORMAT_VERSION]).map(Bytes::from)
 }
 
 /// Decodes the output of [`encode`].

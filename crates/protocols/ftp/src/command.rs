@@ -26,7 +26,7 @@ impl Command {
 pub(crate) fn read_time(text: &str) -> Option<u64> {
     let digits = text.split('.').next()?;
     let time = jiff::civil::DateTime::strptime("%Y%m%d%H%M%S", digits).ok()?;
-    let at = time.to_zoned(jiff::tz::TimeZone::UTC).ok()?.timestamp();
+    let at = time.to_zoned_datetime(jiff::tz::TimeZone::UTC).ok()?.timestamp();
     u64::try_from(at.as_millisecond()).ok().filter(|at_ms| *at_ms <= TIME_MAX_MS)
 }
 

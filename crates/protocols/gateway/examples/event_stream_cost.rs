@@ -124,7 +124,11 @@ fn body(events_a_chunk: usize) -> Vec<u8> {
 }
 
 async fn client(address: std::net::SocketAddr, roots: rustls::RootCertStore, events_a_chunk: usize) -> Result<()> {
-    let config = rustls::ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+    let config = rustls::ClientConfig::builder_with_provider(flotilla_http_client::ring_provider().into())
+        .with_safe_default_protocol_versions()
+        .expect("ring has both versions")
+        .with_root_certificates(roots)
+        .with_no_client_auth();
     let stream = TcpStream::connect(address).await?;
     stream.set_nodelay(true)?;
     let name = ServerName::try_from("localhost")?;
@@ -182,7 +186,7 @@ fn cluster(password_hash: String) -> Result<State> {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = flotilla_http_client::ring_provider().install_default();
     let passwords = Passwords::new(Limits::default())?;
     let state = cluster(passwords.hash(PASSWORD).await?)?;
     let log =
@@ -193,7 +197,9 @@ async fn main() -> Result<()> {
     let files = Files::new(NodeId(1), store, Arc::new(NoReplicas), FilesConfig::default(), runtime);
     let pair = rcgen::generate_simple_self_signed(["localhost".to_owned()])?;
     let key = PrivatePkcs8KeyDer::from(pair.signing_key.serialize_der());
-    let tls = rustls::ServerConfig::builder()
+    let tls = rustls::ServerConfig::builder_with_provider(flotilla_http_client::ring_provider().into())
+        .with_safe_default_protocol_versions()
+        .expect("ring has both versions")
         .with_no_client_auth()
         .with_single_cert(vec![pair.cert.der().clone()], key.into())?;
     let services = Services {

@@ -40,7 +40,7 @@ pub fn http_client(roots: RootCertStore) -> Result<reqwest::Client, OrderFailure
     if roots.is_empty() {
         return Err(OrderFailure::new("this host has no CA certificates: install the package ca-certificates"));
     }
-    let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+    let tls = ClientConfig::builder_with_provider(Arc::new(flotilla_http_client::ring_provider()));
     let tls = tls.with_safe_default_protocol_versions().map_err(|error| OrderFailure::new(error.to_string()))?;
     let tls = tls.with_root_certificates(roots).with_no_client_auth();
     let builder = flotilla_http_client::builder(HttpPeer::Service, tls).timeout(REQUEST_TIMEOUT).https_only(true);

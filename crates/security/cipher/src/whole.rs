@@ -11,9 +11,8 @@ pub fn encrypt(key: &DataKey, context: &[u8], clear: &[u8]) -> Result<Vec<u8>, C
 pub(crate) fn seal_all(mut encryptor: Encryptor, header: &[u8], clear: &[u8]) -> Result<Vec<u8>, CipherError> {
     let mut stored = Vec::with_capacity(stored_length(clear.len() as u64) as usize);
     stored.extend_from_slice(header);
-    let full = clear.chunks_exact(CHUNK_BYTES);
-    let last = full.remainder();
-    for chunk in full.chain([last]) {
+    let (full, last) = clear.as_chunks::<CHUNK_BYTES>();
+    for chunk in full.iter().map(|chunk| chunk.as_slice()).chain([last]) {
         let start = stored.len();
         stored.extend_from_slice(chunk);
         let tag = encryptor.seal(&mut stored[start..])?;

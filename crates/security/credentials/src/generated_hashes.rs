@@ -16,7 +16,7 @@ pub fn hash_generated_password(password: &str) -> Result<String, CredentialError
     if !has_generated_form(password) {
         return Err(CredentialError::HashNotTaken("only a generated password may have a quick hash".to_owned()));
     }
-    let costs = Params::new(8, 1, 1, None).map_err(|error| malformed(error.into()))?;
+    let costs = Params::new(8, 1, 1, None).map_err(malformed)?;
     hash_with(&Argon2::from(costs), password)
 }
 

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use argon2::password_hash::{PasswordHash, PasswordHasher, PasswordVerifier, SaltString};
+use argon2::password_hash::phc::PasswordHash;
+use argon2::password_hash::{PasswordHasher, PasswordVerifier};
 use argon2::{Algorithm, Argon2, Params};
 use thiserror::Error;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -141,7 +142,7 @@ pub fn check_hash(hash: &str) -> Result<(), CredentialError> {
         Ok(_) => return refused("the salt or the hash is missing".to_owned()),
         Err(error) => return refused(error.to_string()),
     };
-    if let Err(error) = Algorithm::try_from(hash.algorithm) {
+    if let Err(error) = Algorithm::try_from(hash.algorithm.as_str()) {
         return refused(format!("{}: {error}", hash.algorithm));
     }
     match Params::try_from(&hash) {
@@ -272,8 +273,7 @@ fn compute_hash(password: &str) -> Result<String, CredentialError> {
 
 pub(crate) fn hash_with(argon2: &Argon2<'_>, password: &str) -> Result<String, CredentialError> {
     let salt = random_bytes::<16>()?;
-    let salt = SaltString::encode_b64(&salt).map_err(malformed)?;
-    let hash = argon2.hash_password(password.as_bytes(), &salt).map_err(malformed)?;
+    let hash = argon2.hash_password_with_salt(password.as_bytes(), &salt).map_err(malformed)?;
     Ok(hash.to_string())
 }
 
@@ -298,12 +298,12 @@ fn compute_matches(stored: &str, password: &str) -> Result<bool, CredentialError
     let hash = PasswordHash::new(stored).map_err(malformed)?;
     match Argon2::default().verify_password(password.as_bytes(), &hash) {
         Ok(()) => Ok(true),
-        Err(argon2::password_hash::Error::Password) => Ok(false),
+        Err(argon2::password_hash::Error::PasswordInvalid) => Ok(false),
         Err(error) => Err(malformed(error)),
     }
 }
 
-pub(crate) fn malformed(error: argon2::password_hash::Error) -> CredentialError {
+pub(crate) fn malformed(error: impl std::error::Error) -> CredentialError {
     CredentialError::MalformedHash(error.to_string())
 }
 

@@ -42,7 +42,7 @@ impl FromStr for Fingerprint {
             return Err(FingerprintError);
         }
         let mut bytes = [0; 32];
-        for (byte, pair) in bytes.iter_mut().zip(digits.chunks_exact(2)) {
+        for (byte, pair) in bytes.iter_mut().zip(digits.as_chunks::<2>().0) {
             let digit = |at: usize| char::from(pair[at]).to_digit(16).ok_or(FingerprintError);
             *byte = u8::try_from(digit(0)? * 16 + digit(1)?).map_err(|_| FingerprintError)?;
         }

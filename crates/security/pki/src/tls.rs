@@ -31,6 +31,7 @@ const MESH_PROTOCOL: &[u8] = b"flotilla-mesh";
 pub fn crypto_provider() -> Arc<CryptoProvider> {
     static PROVIDER: OnceLock<Arc<CryptoProvider>> = OnceLock::new();
     let build = || {
+        #[expect(deprecated, reason = "rustls deprecates it for lacking the exchange that the next line adds")]
         let mut provider = rustls::crypto::ring::default_provider();
         provider.kx_groups.insert(0, &flotilla_key_exchange::HybridGroup);
         Arc::new(provider)

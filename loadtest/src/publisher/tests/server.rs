@@ -42,7 +42,7 @@ pub(crate) struct Server {
 impl Server {
     pub(crate) async fn start(behaviour: Behaviour) -> Result<Self> {
         let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()])?;
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(flotilla_http_client::ring_provider());
         let key = PrivateKeyDer::from(PrivatePkcs8KeyDer::from(made.signing_key.serialize_der()));
         let server = rustls::ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()?

@@ -38,9 +38,9 @@ impl HtmlElement {
         let mut attributes = BTreeMap::new();
         for attribute in tag.html_attributes() {
             let attribute = attribute.unwrap();
-            attributes.insert(utf8(attribute.key.0).to_owned(), unescaped(utf8(&attribute.value)));
+            attributes.insert(attribute.key.0.to_owned(), unescaped(&attribute.value));
         }
-        Self { name: utf8(tag.name().0).to_owned(), attributes, contents: Vec::new() }
+        Self { name: tag.name().0.to_owned(), attributes, contents: Vec::new() }
     }
 
     fn read_contents(&mut self, reader: &mut Reader<&[u8]>) {
@@ -54,10 +54,10 @@ impl HtmlElement {
                     self.contents.push(HtmlContent::Element(child));
                 }
                 Event::Empty(tag) => self.contents.push(HtmlContent::Element(Self::of_tag(&tag))),
-                Event::Text(text) => self.push_text(utf8(&text)),
-                Event::GeneralRef(name) => self.push_text(&unescaped(&format!("&{};", utf8(&name)))),
+                Event::Text(text) => self.push_text(&text),
+                Event::GeneralRef(name) => self.push_text(&unescaped(&format!("&{};", &*name))),
                 Event::End(tag) => {
-                    assert_eq!(utf8(&tag), self.name, "the wrong element ends after {:?}", self.text());
+                    assert_eq!(&*tag, self.name, "the wrong element ends after {:?}", self.text());
                     return;
                 }
                 Event::Eof => return,
@@ -153,10 +153,6 @@ impl HtmlElement {
     pub(super) fn text(&self) -> String {
         self.texts().concat().split_whitespace().collect::<Vec<_>>().join(" ")
     }
-}
-
-fn utf8(bytes: &[u8]) -> &str {
-    std::str::from_utf8(bytes).unwrap()
 }
 
 /// Text with a bare `&`, or with a reference that only HTML defines, stays unchanged.

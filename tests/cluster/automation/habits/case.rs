@@ -3,7 +3,7 @@
 use flotilla_test_servers::habits::Operation::{self, *};
 use flotilla_test_servers::habits::{Distortion, Fault, FaultAnswer, Habit, HabitServer, ServerKind};
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
@@ -127,7 +127,7 @@ impl Case {
             "old-1/a",
             "old-2",
         ];
-        self.bystanders.extend(paths.choose_multiple(random, 2));
+        self.bystanders.extend(paths.sample(random, 2));
         self.habits.push(Habit::RecycleBin(pick(random, &[".recycle", "#recycle", "$RECYCLE.BIN"])));
         if self.kind == ServerKind::Azure {
             self.bystanders.extend(["leased", "staged"]);
@@ -321,7 +321,7 @@ impl Case {
         };
         let odd_names: Vec<_> = odd_names.into_iter().filter(can_be_listed).collect();
         let count = pick(random, &[0, 0, 1, 2]);
-        for name in odd_names.choose_multiple(random, count).collect::<Vec<_>>() {
+        for name in odd_names.sample(random, count).collect::<Vec<_>>() {
             self.add_file(None, name, length(random));
             self.files.last_mut().into_iter().for_each(|file| file.is_odd = true);
         }

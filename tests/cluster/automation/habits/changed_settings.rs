@@ -4,7 +4,7 @@ use anyhow::{Result, ensure};
 use flotilla_api::{EventView, Page};
 use flotilla_local_cluster::wait_until;
 use flotilla_test_servers::habits::{Habit, HabitServer, ServerKind};
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use reqwest::Method;
 use serde_json::{Value, json};

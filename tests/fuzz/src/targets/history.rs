@@ -11,7 +11,7 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
     let of_line = |(stream, line): (Stream, &str)| {
         let segment = hex::decode(line).expect("the sample is hexadecimal");
         let records = fuzzing::read(stream, 1, segment.clone()).expect("the sample is a segment");
-        let block = postcard::to_stdvec(&records[0]).expect("a record can be encoded");
+        let block = postcard::to_vec(&records[0]).expect("a record can be encoded");
         [[vec![stream as u8, 1], segment].concat(), [vec![stream as u8 | IS_BLOCK, 2], block.clone(), block].concat()]
     };
     Stream::ALL.into_iter().zip(GOLDEN.lines()).flat_map(of_line).collect()

@@ -23,7 +23,10 @@ pub(super) static TLS: LazyLock<(TlsAcceptor, String)> = LazyLock::new(|| {
     let certificate = identity.cert.der().clone();
     let key = identity.signing_key.serialize_der();
     let fingerprint = digest(&SHA256, &certificate).as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
-    let builder = ServerConfig::builder().with_no_client_auth();
+    let builder = ServerConfig::builder_with_provider(flotilla_http_client::ring_provider().into())
+        .with_safe_default_protocol_versions()
+        .expect("ring has both versions")
+        .with_no_client_auth();
     let config = builder.with_single_cert(vec![certificate], PrivateKeyDer::Pkcs8(key.into()));
     (TlsAcceptor::from(Arc::new(config.expect("the key belongs to the certificate"))), fingerprint)
 });

@@ -245,7 +245,7 @@ pub fn parse_bandwidth(text: &str) -> Result<u64, Mismatch> {
 
 /// Parses an expiry in the user's time zone.
 fn expiry(text: &str) -> Result<Timestamp, ValueTextError> {
-    let now = from_ms(now_ms() / 1000 * 1000).to_zoned(TimeZone::system());
+    let now = from_ms(now_ms() / 1000 * 1000).to_zoned_datetime(TimeZone::system());
     let end = parse_time(text, TimeRole::Expiry, &now);
     end.map(|end| end.at).map_err(|error| ValueTextError::NotADate(error.to_string()))
 }
@@ -260,7 +260,7 @@ mod tests {
 
     #[test]
     fn an_expiry_date_includes_the_whole_day() {
-        let end = jiff::civil::date(2028, 1, 1).to_zoned(TimeZone::system()).unwrap().timestamp();
+        let end = jiff::civil::date(2028, 1, 1).to_zoned_datetime(TimeZone::system()).unwrap().timestamp();
         assert_eq!(expiry("2027-12-31"), Ok(end));
         assert_eq!(expiry("2027-12-31 00:00:00"), Ok(end));
         assert_eq!(expiry("2027-12-31 18:00"), Ok(end - 6.hours()));

@@ -31,7 +31,7 @@ fn time(given: &str, role: TimeRole) -> Result<Timestamp> {
     warn_of_unknown_zone();
     // An expiry is shown later, and its milliseconds would be noise. The end of a search must include the last moment.
     let now_ms = if role == TimeRole::Expiry { now_ms() / 1000 * 1000 } else { now_ms() };
-    Ok(parse_time(given, role, &from_ms(now_ms).to_zoned(TimeZone::system()))?.at)
+    Ok(parse_time(given, role, &from_ms(now_ms).to_zoned_datetime(TimeZone::system()))?.at)
 }
 
 pub(crate) fn since(given: &str) -> Result<Timestamp> {
@@ -55,7 +55,7 @@ pub(crate) fn warn_of_empty_period(since: Option<Timestamp>, until: Option<Times
 
 /// A calendar month in UTC as `2026-11`. Any time stands for its month.
 pub(crate) fn month(given: &str) -> Result<String> {
-    match parse_time(given, TimeRole::Since, &from_ms(now_ms()).to_zoned(TimeZone::UTC)) {
+    match parse_time(given, TimeRole::Since, &from_ms(now_ms()).to_zoned_datetime(TimeZone::UTC)) {
         Ok(time) => Ok(time.at.strftime("%Y-%m").to_string()),
         // The node checks the numbers.
         Err(_) if given.trim().split('-').count() == 2 => Ok(given.to_owned()),

@@ -119,7 +119,7 @@ use crate::{completion, demo, table, top};
 
 pub(crate) fn run(cli: Cli, program: ProgramRunner) -> Result<()> {
     // The only crypto provider. Installing it fails only if one is already installed.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = flotilla_http_client::ring_provider().install_default();
     let format = Format::of(cli.json);
     if cli.is_confirmed || cli.json {
         dropped::never_ask();

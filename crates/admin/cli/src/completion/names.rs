@@ -129,7 +129,7 @@ impl Source {
         let matches = connection_options().try_get_matches_from(&self.connection)?;
         let connection = ConnectionArguments::from_arg_matches(&matches)?;
         ensure!(!uses_password(&connection)?, "completion uses no password");
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        let _ = flotilla_http_client::ring_provider().install_default();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         // A login to the other nodes could run the root key's command, and would print remarks.
         runtime.block_on(async { self.ask(&connect_to_this_node(&connection)?, kind, typed).await })

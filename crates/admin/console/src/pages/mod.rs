@@ -135,7 +135,7 @@ fn time(field: &'static str, text: &str) -> Result<Option<Timestamp>, ApiError> 
     let Some(text) = filled(text) else { return Ok(None) };
     let parsed = text.parse::<Timestamp>().or_else(|_| {
         let at = text.parse::<DateTime>()?;
-        Ok(at.to_zoned(TimeZone::UTC)?.timestamp())
+        Ok(at.to_zoned_datetime(TimeZone::UTC)?.timestamp())
     });
     let wrong =
         |_: jiff::Error| ApiError::invalid(field, "this is not a valid time").remedy("use the format 2026-11-27T08:00");

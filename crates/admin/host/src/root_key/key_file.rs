@@ -81,7 +81,7 @@ impl PlannedFile {
         let failed = |source| RootKeyError::Write { path: path.to_owned(), source };
         let target = path.canonicalize().map_err(failed)?;
         let found = path.metadata().map_err(failed)?;
-        let owner = Some((found.uid(), found.gid())).filter(|_| rustix::process::geteuid().is_root());
+        let owner = rustix::process::geteuid().is_root().then_some((found.uid(), found.gid()));
         // Fail before the first step of a change, if possible.
         NamedTempFile::new_in(target.parent().unwrap_or(&target)).map_err(failed)?;
         Ok(Self { path: target, text, mode: found.mode() & 0o777, owner, replaces: true })

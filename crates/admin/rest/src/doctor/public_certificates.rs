@@ -60,7 +60,7 @@ mod tests {
             (Some(9), true, FindingLevel::Failed),
             (None, true, FindingLevel::Failed),
         ] {
-            let failure = Some(failure.clone()).filter(|_| is_refused);
+            let failure = is_refused.then_some(failure.clone());
             let row = AcmeCertificate { issue: until_ms.map(issue), failure, ..AcmeCertificate::default() };
             let finding = judge("site", &row, NodeId(1), 10);
             assert_eq!((finding.level, finding.detail.contains("no such host")), (level, is_refused), "{finding:?}");

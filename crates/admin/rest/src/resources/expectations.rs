@@ -154,7 +154,7 @@ pub struct ExpectationPreview {
     pub row: Expectation,
     pub summary: String,
     /// The next three deadlines, in the expectation's time zone.
-    pub deadlines: Vec<jiff::Zoned>,
+    pub deadlines: Vec<jiff::ZonedDateTime>,
 }
 
 pub fn preview(

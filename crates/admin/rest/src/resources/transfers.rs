@@ -218,8 +218,7 @@ fn story(records: Records<'_>, id: TransferId, scope: &Scope) -> Result<Transfer
     coverage.resume_after = None;
     coverage.merge(Coverage { resume_after: None, ..of_downloads });
     let query = Query { since_ms: Some(row.stored_ms), ..Query::default() };
-    let account =
-        Some(row.account.as_str()).filter(|_| !flotilla_model::history::may_lack_erased_downloads(state, row));
+    let account = (!flotilla_model::history::may_lack_erased_downloads(state, row)).then_some(row.account.as_str());
     let search = RecordSearch { stream: Stream::Activity, query, scope, account };
     let mut gaps: Vec<RecordGap> = search.gaps(records, &coverage, None);
     gaps.extend(is_cut.then(|| stopped("the list of downloads and receivers is limited", Order::OldestFirst, None)));

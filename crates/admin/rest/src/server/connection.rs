@@ -32,7 +32,7 @@ pub(super) struct Acceptor {
 
 impl Acceptor {
     pub(super) fn new(mut tls: rustls::ServerConfig, connections_max: usize) -> Self {
-        // The HTTP/2 of actix lets any client exhaust the memory: see RUSTSEC-2026-0258 in SECURITY.md.
+        // actix is built without HTTP/2, whose library lets any client exhaust the memory (RUSTSEC-2026-0258).
         tls.alpn_protocols.insert(0, b"http/1.1".to_vec());
         Self { tls: TlsAcceptor::from(Arc::new(tls)), room: WaitingRoom::default(), connections_max }
     }

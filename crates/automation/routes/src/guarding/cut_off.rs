@@ -3,7 +3,7 @@
 use flotilla_model::State;
 use flotilla_settings::SettingError;
 use flotilla_timetable::{Holidays, Zone};
-use jiff::{Timestamp, ToSpan, Zoned};
+use jiff::{Timestamp, ToSpan, ZonedDateTime};
 
 use crate::GuardStep;
 use crate::kinds::{days, minute};
@@ -43,7 +43,7 @@ impl CutOff {
         Ok(Some(Self { zone: zone(step.time_zone.as_deref())?, minute, days: if days == 0 { 0x7f } else { days } }))
     }
 
-    fn instant_today(&self, holidays: &Holidays, now: &Zoned) -> Result<u64, Lateness> {
+    fn instant_today(&self, holidays: &Holidays, now: &ZonedDateTime) -> Result<u64, Lateness> {
         let in_words = || now.strftime("%a %Y-%m-%d %H:%M %Z").to_string();
         if self.days & (1 << now.weekday().to_monday_zero_offset()) == 0 {
             return Err(Lateness::DayOff(in_words()));
@@ -53,7 +53,7 @@ impl CutOff {
         }
         // The minutes are added to the local time, so a change of the clocks does not move the cut-off.
         let local = now.date().at(0, 0, 0, 0).checked_add(i64::from(self.minute).minutes())?;
-        match local.to_zoned(self.zone.time_zone())?.timestamp() {
+        match local.to_zoned_datetime(self.zone.time_zone())?.timestamp() {
             at if at > now.timestamp() => Ok(at.as_millisecond() as u64),
             _ => Err(Lateness::AfterCutOff { now: in_words(), minute: self.minute }),
         }
@@ -65,7 +65,7 @@ pub(super) fn judge(state: &State, step: &GuardStep, now_ms: u64) -> Result<Opti
     let Some(cut_off) = CutOff::of(step)? else { return Ok(None) };
     let holidays =
         step.calendar.as_deref().map(|name| holidays(&state.integrations, name)).transpose()?.unwrap_or_default();
-    let now = Timestamp::from_millisecond(now_ms as i64)?.to_zoned(cut_off.zone.time_zone());
+    let now = Timestamp::from_millisecond(now_ms as i64)?.to_zoned_datetime(cut_off.zone.time_zone());
     cut_off.instant_today(&holidays, &now).map(Some)
 }
 

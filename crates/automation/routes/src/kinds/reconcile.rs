@@ -2,7 +2,7 @@
 
 use flotilla_model::{GroupName, Route, State, Step};
 use flotilla_settings::SettingError;
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -90,7 +90,7 @@ impl ReconcileStep {
         let Some(StepChange::Schedule(schedule)) = route.steps.first().and_then(StepChange::of) else {
             return Err(SettingError::new("steps", "the first step is not a schedule step"));
         };
-        let due = flotilla_clock::from_ms(due_ms).to_zoned(zone(schedule.time_zone.as_deref())?.time_zone());
+        let due = flotilla_clock::from_ms(due_ms).to_zoned_datetime(zone(schedule.time_zone.as_deref())?.time_zone());
         let mut period = DuePeriod {
             since: start_of(&due)?,
             until: due.timestamp(),
@@ -128,7 +128,7 @@ fn mails_operators(step: &Step) -> bool {
     matches!(StepChange::of(step), Some(StepChange::Notify(step)) if step.to.iter().any(|to| to == THE_OPERATORS))
 }
 
-fn start_of(day: &Zoned) -> Result<Timestamp, SettingError> {
+fn start_of(day: &ZonedDateTime) -> Result<Timestamp, SettingError> {
     day.start_of_day().map(|start| start.timestamp()).map_err(|error| SettingError::new("period", error))
 }
 

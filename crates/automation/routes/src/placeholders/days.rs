@@ -2,7 +2,7 @@
 
 use flotilla_timetable::Holidays;
 use jiff::civil::{Date, Weekday};
-use jiff::{ToSpan, Zoned};
+use jiff::{ToSpan, ZonedDateTime};
 
 /// Ends the search in a calendar that has hardly any working day.
 const SEARCHED_DAYS_MAX: usize = 3660;
@@ -36,7 +36,7 @@ impl<'a> DayOffset<'a> {
     }
 
     /// Keeps the time of day. With 0 working days, a day off moves to the nearest working day in the offset's direction.
-    pub(super) fn applied_to(self, time: &Zoned, holidays: &Holidays) -> Option<Zoned> {
+    pub(super) fn applied_to(self, time: &ZonedDateTime, holidays: &Holidays) -> Option<ZonedDateTime> {
         let is_counted = |day: &Date| {
             !self.counts_working_days
                 || !(matches!(day.weekday(), Weekday::Saturday | Weekday::Sunday) || holidays.contains(*day))

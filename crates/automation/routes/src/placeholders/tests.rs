@@ -74,7 +74,7 @@ fn working_days_leave_out_weekends_and_holidays() {
         (30, "date-4d", 26),
     ] {
         let zone = Zone::parse("Europe/Berlin").unwrap().time_zone();
-        let time = jiff::civil::date(2027, 3, day).at(2, 30, 0, 0).to_zoned(zone).unwrap();
+        let time = jiff::civil::date(2027, 3, day).at(2, 30, 0, 0).to_zoned_datetime(zone).unwrap();
         let found = DayOffset::parse(placeholder).unwrap().0.applied_to(&time, &holidays).unwrap();
         assert_eq!(found.day(), expected, "{placeholder} on day {day}");
     }

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use flotilla_model::{EventState, Release};
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use crate::action::{

@@ -46,7 +46,7 @@ impl EntryType {
     /// Reads the type from the first letter of an `ls -l` line.
     fn of_line(line: &[u8]) -> Option<Self> {
         let (letter, rights) = line.get(..10)?.split_first()?;
-        let letter = Some(letter).filter(|_| rights.iter().all(|right| b"rwxsStT-".contains(right)))?;
+        let letter = rights.iter().all(|right| b"rwxsStT-".contains(right)).then_some(letter)?;
         [(b'-', Self::File), (b'd', Self::Folder), (b'l', Self::Link)]
             .into_iter()
             .find_map(|(own, entry_type)| (own == *letter).then_some(entry_type))

@@ -282,7 +282,7 @@ fn certificate_of_version_1(folder: &Path, key_options: &str) -> Result<(String,
 
 /// Returns the port of a TLS server that shows a certificate, but signs with another key. It ends with the test's runtime.
 async fn start_impostor(certificate: &Path, key: &Path) -> Result<u16> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(flotilla_http_client::ring_provider());
     let key = provider.key_provider.load_private_key(PrivateKeyDer::from_pem_slice(&fs::read(key)?)?)?;
     let identity = CertifiedKey::new(vec![CertificateDer::from_pem_slice(&fs::read(certificate)?)?], key);
     let config = rustls::ServerConfig::builder_with_provider(provider)

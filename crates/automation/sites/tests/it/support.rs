@@ -69,11 +69,16 @@ pub(crate) async fn read(session: &Session, file: &RemoteFile, range: Range<u64>
 }
 
 pub(crate) fn tls(roots: rustls::RootCertStore) -> rustls::ClientConfig {
-    rustls::ClientConfig::builder().with_root_certificates(roots).with_no_client_auth()
+    rustls::ClientConfig::builder_with_provider(flotilla_http_client::ring_provider().into())
+        .with_safe_default_protocol_versions()
+        .expect("ring has both versions")
+        .with_root_certificates(roots)
+        .with_no_client_auth()
 }
 
 pub(crate) fn tls12(roots: rustls::RootCertStore) -> rustls::ClientConfig {
-    let builder = rustls::ClientConfig::builder_with_protocol_versions(&[&rustls::version::TLS12]);
+    let builder = rustls::ClientConfig::builder_with_provider(flotilla_http_client::ring_provider().into());
+    let builder = builder.with_protocol_versions(&[&rustls::version::TLS12]).expect("ring has this version");
     builder.with_root_certificates(roots).with_no_client_auth()
 }
 

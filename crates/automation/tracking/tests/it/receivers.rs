@@ -26,7 +26,10 @@ impl ScriptedReceiver {
     async fn start() -> Self {
         let identity = rcgen::generate_simple_self_signed(["127.0.0.1".into()]).unwrap();
         let key = PrivateKeyDer::Pkcs8(identity.signing_key.serialize_der().into());
-        let config = rustls::ServerConfig::builder().with_no_client_auth();
+        let config = rustls::ServerConfig::builder_with_provider(flotilla_http_client::ring_provider().into())
+            .with_safe_default_protocol_versions()
+            .expect("ring has both versions")
+            .with_no_client_auth();
         let acceptor = Arc::new(config.with_single_cert(vec![identity.cert.der().clone()], key).unwrap()).into();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         Self { address: listener.local_addr().unwrap(), listener, acceptor, pem: identity.cert.pem() }

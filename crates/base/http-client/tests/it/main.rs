@@ -9,7 +9,6 @@ use anyhow::{Result, ensure};
 use flotilla_http_client::{HttpPeer, builder};
 use flotilla_test_servers::tinyproxy::Tinyproxy;
 use reqwest::{Client, StatusCode};
-use rustls::crypto::ring::default_provider;
 use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
@@ -24,8 +23,8 @@ const PROXY_SOURCE: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 const URL_VARIABLE: &str = "URL_TO_REQUEST";
 
 fn client(peer: HttpPeer) -> Result<Client> {
-    let tls =
-        ClientConfig::builder_with_provider(Arc::new(default_provider())).with_safe_default_protocol_versions()?;
+    let tls = ClientConfig::builder_with_provider(Arc::new(flotilla_http_client::ring_provider()))
+        .with_safe_default_protocol_versions()?;
     Ok(builder(peer, tls.with_root_certificates(RootCertStore::empty()).with_no_client_auth()).build()?)
 }
 

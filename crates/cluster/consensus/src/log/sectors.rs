@@ -80,7 +80,7 @@ impl Sectors {
         if crc32fast::hash(sums).to_le_bytes() != *checksum {
             return None;
         }
-        Some(Self(sums.chunks_exact(CHECKSUM_BYTES).map(|bytes| read_u32(bytes, 0)).collect()))
+        Some(Self(sums.as_chunks::<CHECKSUM_BYTES>().0.iter().map(|bytes| read_u32(bytes, 0)).collect()))
     }
 }
 

@@ -129,7 +129,7 @@ impl SnapshotFile {
     pub(super) fn write(&self, meta: &SnapshotMeta, state: &State, rest: Duration) -> Result<Moves, SnapshotError> {
         let position = Cell::new(0);
         let mut writer = ByteCounter { inner: ChecksummedWriter::new(self.file.as_ref(), rest), bytes: &position };
-        let meta = postcard::to_allocvec(meta).map_err(io::Error::other).map_err(self.io("encode"))?;
+        let meta = postcard::to_vec(meta).map_err(io::Error::other).map_err(self.io("encode"))?;
         let mut head = MAGIC.to_vec();
         head.extend_from_slice(&VERSION.to_le_bytes());
         head.extend_from_slice(&(meta.len() as u32).to_le_bytes());

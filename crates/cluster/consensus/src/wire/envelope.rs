@@ -55,12 +55,12 @@ pub(crate) fn head(kind: RequestKind) -> [u8; 2] {
 
 /// Encodes a request with a postcard body.
 pub(crate) fn request(kind: RequestKind, body: &impl Serialize) -> Result<Bytes, WireError> {
-    Ok(postcard::to_extend(body, head(kind).to_vec())?.into())
+    Ok(postcard::serialize_with_flavor(body, head(kind).to_vec())?.into())
 }
 
 /// Encodes a response with a postcard body.
 pub(crate) fn answer(body: &impl Serialize) -> Result<Bytes, Refusal> {
-    Ok(postcard::to_extend(body, vec![VERSION, STATUS_OK])?.into())
+    Ok(postcard::serialize_with_flavor(body, vec![VERSION, STATUS_OK])?.into())
 }
 
 /// Encodes a refusal as a response.

@@ -52,7 +52,9 @@ pub(crate) enum WireError {
     InvalidField { field: &'static str },
     /// The body is malformed.
     #[error("malformed body")]
-    Body(#[from] postcard::Error),
+    Body(#[from] flotilla_model::PositionalReadError),
+    #[error("the body cannot be encoded")]
+    UnwritableBody(#[from] flotilla_model::PositionalWriteError),
     /// A log entry in the message is malformed.
     #[error(transparent)]
     Entry(#[from] crate::entry_codec::EntryCodecError),

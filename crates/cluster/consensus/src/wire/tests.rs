@@ -131,7 +131,7 @@ fn impossible_follower_responses_are_rejected() {
 #[test]
 fn messages_keep_the_bytes_of_release_0_9() {
     fn check(body: impl serde::Serialize + std::fmt::Debug, expected: &[u8]) {
-        assert_eq!(postcard::to_allocvec(&body).unwrap(), expected, "{body:?}");
+        assert_eq!(postcard::to_vec(&body).unwrap(), expected, "{body:?}");
     }
     let last = Some(log_id(4, 9));
     let candidate = Vote { committed: false, ..vote(5) };

@@ -91,11 +91,11 @@ pub(crate) fn read_index(layout: &Layout, number: u32) -> Option<SegmentContents
         return None;
     }
     let written_bytes = u64::from_le_bytes(bytes.get(12..20)?.try_into().ok()?);
-    let rows = bytes[20..].chunks_exact(INDEX_ROW_BYTES).map(decode_row).collect::<Option<_>>()?;
+    let rows = bytes[20..].as_chunks().0.iter().map(decode_row).collect::<Option<_>>()?;
     Some(SegmentContents { rows, written_bytes })
 }
 
-fn decode_row(bytes: &[u8]) -> Option<IndexRow> {
+fn decode_row(bytes: &[u8; INDEX_ROW_BYTES]) -> Option<IndexRow> {
     Some(IndexRow {
         blob: BlobId(u128::from_le_bytes(bytes.get(..16)?.try_into().ok()?)),
         offset: u32::from_le_bytes(bytes.get(16..20)?.try_into().ok()?),

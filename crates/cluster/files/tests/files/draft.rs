@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use flotilla_files::{BlobStore, BlobStoreConfig, StoreError};
 use futures::TryStreamExt;
 use rand::rngs::StdRng;
-use rand::{RngCore, SeedableRng};
+use rand::{Rng, SeedableRng};
 use tokio::runtime::Handle;
 
 use crate::support::{SmallDisk, bytes_of, config, is_no_space, open};

@@ -106,7 +106,7 @@ fn write(state: &State, stream: Stream) -> Result<Draft, SegmentError> {
     let mut last = 0;
     let mut bytes = 0;
     for (sequence, record) in entries.chain(unwritten).take(WRITTEN_MAX) {
-        bytes += postcard::to_stdvec(&record).map_or(0, |encoded| encoded.len());
+        bytes += postcard::to_vec(&record).map_or(0, |encoded| encoded.len());
         first = sequence.min(first);
         last = sequence;
         records.insert(record.identity(), record);

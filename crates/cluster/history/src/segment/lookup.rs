@@ -75,7 +75,7 @@ pub fn amendment_command(store: &dyn SegmentStore, state: &State, after: &mut Tr
     for id in ids {
         *after = id;
         let row = if let Some(Record::Transfer(row)) = found.get(&id.0) { Some(Arc::clone(row)) } else { None };
-        bytes += postcard::to_stdvec(&row).map_or(0, |encoded| encoded.len());
+        bytes += postcard::to_vec(&row).map_or(0, |encoded| encoded.len());
         rows.extend((!passed.contains(&id.0) || state.transfer(id).is_some()).then_some((id, row)));
         if bytes >= COMMAND_BYTES {
             break;

@@ -64,8 +64,8 @@ impl SegmentWriter {
         if record.stream() != all.stream || key < all.last_key {
             return Err(SegmentError::Damaged("its records are out of order"));
         }
-        self.clear =
-            postcard::to_extend(record, std::mem::take(&mut self.clear)).map_err(|_| SegmentError::TooLarge)?;
+        self.clear = postcard::serialize_with_flavor(record, std::mem::take(&mut self.clear))
+            .map_err(|_| SegmentError::TooLarge)?;
         all.records += 1;
         all.first_key = all.first_key.min(key);
         all.last_key = key;
@@ -116,7 +116,7 @@ impl SegmentWriter {
 
 /// Ends a segment with its table and its footer.
 pub(super) fn append_table(bytes: &mut Vec<u8>, blocks: &[Block], stream: Stream) -> Result<(), SegmentError> {
-    let table = postcard::to_stdvec(blocks).ok().filter(|table| table.len() as u64 <= TABLE_BYTES_MAX);
+    let table = postcard::to_vec(blocks).ok().filter(|table| table.len() as u64 <= TABLE_BYTES_MAX);
     let table = table.ok_or(SegmentError::TooLarge)?;
     bytes.extend_from_slice(&table);
     bytes.extend_from_slice(&(table.len() as u32).to_le_bytes());

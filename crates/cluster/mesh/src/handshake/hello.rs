@@ -47,7 +47,7 @@ impl Hello {
         let mut bytes = Vec::with_capacity(256);
         bytes.extend_from_slice(&VERSION_MIN.to_be_bytes());
         bytes.extend_from_slice(&VERSION_MAX.to_be_bytes());
-        postcard::to_extend(self, bytes).map_err(|_| HandshakeError::Malformed)
+        postcard::serialize_with_flavor(self, bytes).map_err(|_| HandshakeError::Malformed)
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, HandshakeError> {

@@ -34,7 +34,7 @@ async fn ten_thousand_concurrent_calls_get_their_own_responses() {
     let cluster = Cluster::over_tcp();
     let (first, second) = cluster.pair().await;
     let calls = (0..10_000u32).map(|number| {
-        let body = Bytes::from([&[b'e'][..], &number.to_be_bytes(), &vec![7; (number % 300) as usize]].concat());
+        let body = Bytes::from([&b"e"[..], &number.to_be_bytes(), &vec![7; (number % 300) as usize]].concat());
         let mesh = first.mesh.clone();
         async move { mesh.call(PEER, TrafficClass::Control, body.clone(), TIMEOUT).await.map(|answer| answer == body) }
     });

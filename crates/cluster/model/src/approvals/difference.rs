@@ -153,7 +153,7 @@ fn request_rows(
 pub(crate) fn hash_of(value: &impl Serialize) -> Sha256 {
     let mut hash = Sha256([0; 32]);
     // Encoding cannot fail: the values are texts, numbers and lists of them.
-    hash.0.copy_from_slice(digest(&SHA256, &postcard::to_stdvec(value).unwrap_or_default()).as_ref());
+    hash.0.copy_from_slice(digest(&SHA256, &postcard::to_vec(value).unwrap_or_default()).as_ref());
     hash
 }
 

@@ -259,9 +259,9 @@ mod tests {
         let start = b"\x07\xe8\x07\x03ada\x09192.0.2.7\x0dparameter.set\x01x\x00\x01\x011\x01\x08password";
         let change = b"\x01\x05route\x01\x01\x0dsteps[0].site\x00\x01\x04send\x00\x01\x04bank\x02\x02\x03ann\x03bob\x01\x05banks";
         let bytes = [&start[..], &[2, 1], &[1; 32], change].concat();
-        assert_eq!(postcard::to_stdvec(&described()).unwrap(), bytes);
+        assert_eq!(postcard::to_vec(&described()).unwrap(), bytes);
         assert_eq!(postcard::from_bytes::<AuditRecord>(&bytes).unwrap(), described());
-        let plain = postcard::to_stdvec(&row(7, Some(Sha256([1; 32])))).unwrap();
+        let plain = postcard::to_vec(&row(7, Some(Sha256([1; 32])))).unwrap();
         assert_eq!(plain, [&start[..], &[1], &[1; 32]].concat());
     }
 

@@ -3,6 +3,8 @@
 //! A command that has gained fields is written in an [old form](crate::legacy) if one can hold it, so that the previous release can read
 //! it during an upgrade. Otherwise it is written with [named fields](crate::named).
 
+use std::convert::Infallible;
+
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::Command;
@@ -15,11 +17,18 @@ use crate::{ChangeRun, FileStored, FinishUpload, StageBatch, StoreFile};
 /// Precedes a command with named fields. It is far above the number of any variant.
 const NAMED: u32 = 10_000;
 
+/// The failure of writing fields by position into memory.
+pub type PositionalWriteError = postcard::SerializerError<Infallible, Infallible>;
+/// The failure of reading fields by position from memory.
+pub type PositionalReadError = postcard::DeserializerError<postcard::UnexpectedEnd, Infallible>;
+
 /// Why a command could not be written or read.
 #[derive(Debug, thiserror::Error)]
 pub enum EncodingError {
-    #[error(transparent)]
-    Positional(#[from] postcard::Error),
+    #[error("the command cannot be encoded")]
+    Unwritable(#[from] PositionalWriteError),
+    #[error("the bytes are no command of this release")]
+    Positional(#[from] PositionalReadError),
     #[error(transparent)]
     Named(#[from] NamedError),
 }
@@ -83,12 +92,12 @@ impl Command {
     /// Appends the encoded command to `bytes`.
     pub fn encode(&self, bytes: Vec<u8>) -> Result<Vec<u8>, EncodingError> {
         Ok(match CommandForm::of(self) {
-            CommandForm::Positional => postcard::to_extend(&Fields(self), bytes)?,
+            CommandForm::Positional => postcard::serialize_with_flavor(&Fields(self), bytes)?,
             CommandForm::Old(old) => old.encode(bytes)?,
             CommandForm::Named => {
                 let json =
                     NamedTwin::of(self).map_or_else(|| named::encode(&Fields(self)), |twin| named::encode(&twin))?;
-                postcard::to_extend(&(NAMED, json), bytes)?
+                postcard::serialize_with_flavor(&(NAMED, json), bytes)?
             }
         })
     }
@@ -149,7 +158,7 @@ mod tests {
     fn each_command_has_the_number_of_its_golden_sample() {
         let samples = include_str!("../../tests/golden/commands-v1.txt");
         for (number, name) in Command::VARIANTS {
-            let prefix = format!("{name} {}", postcard::to_stdvec(number).unwrap().iter().fold(String::new(), hex));
+            let prefix = format!("{name} {}", postcard::to_vec(number).unwrap().iter().fold(String::new(), hex));
             let is_named = samples.contains(&format!("\n{name} 904e"));
             assert!(is_named || samples.lines().any(|line| line.starts_with(&prefix)), "{name} has another number");
         }

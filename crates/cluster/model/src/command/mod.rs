@@ -22,7 +22,7 @@ use crate::{
     RouteCommand, RunCommand, StoreFile, TrackingCommand, TrustCommand, UploadCommand,
 };
 
-pub use encoding::{EncodedCommand, EncodingError};
+pub use encoding::{EncodedCommand, EncodingError, PositionalReadError, PositionalWriteError};
 
 /// One change to the state. A command of a subject is written as if it were a variant of this enum. Serde skips the subjects,
 /// because the table in `numbers` stands in for them.

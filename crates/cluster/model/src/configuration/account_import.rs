@@ -27,7 +27,7 @@ impl Stageable for NewAccount {
     const PARTS_MAX: usize = 4 * Self::BYTES_MAX.div_ceil(PART_BYTES_MAX);
 
     fn staged_bytes(&self) -> usize {
-        postcard::to_stdvec(self).map_or(usize::MAX, |encoded| encoded.len())
+        postcard::to_vec(self).map_or(usize::MAX, |encoded| encoded.len())
     }
 
     fn too_long(&self) -> Rejection {

@@ -61,7 +61,7 @@ pub(crate) fn erase_judged_names(guards: &mut Guards, account: &AccountName, unt
         let file = RememberedFile::unpack(row).filter(|file| file.account == *account && file.judged_ms <= until_ms);
         if let Some(file) = file {
             let erased = RememberedFile { name: ERASED.to_owned(), ..file };
-            guards.files.insert(*slot, postcard::to_stdvec(&erased).unwrap_or_default().as_slice().into());
+            guards.files.insert(*slot, postcard::to_vec(&erased).unwrap_or_default().as_slice().into());
         }
     }
     rows.next().map(|(slot, _)| slot.0)

@@ -187,7 +187,7 @@ impl Guards {
         }
         self.count(Some(&file.account), file.memory(), 1, 0);
         // Encoding cannot fail: the row has only numbers and texts. The copy has no spare capacity.
-        self.files.insert(slot, postcard::to_stdvec(file).unwrap_or_default().as_slice().into());
+        self.files.insert(slot, postcard::to_vec(file).unwrap_or_default().as_slice().into());
     }
 
     pub(super) fn forget_file(&mut self, slot: Slot) {

@@ -124,7 +124,7 @@ pub fn record_gaps(state: &State, scope: &ReconciliationScope, now_ms: u64) -> V
         gaps.push(RecordGap::new(kind, 0, last_ms));
     }
     for lost in state.history.losses(Stream::Transfers) {
-        let records = Some(lost.records).filter(|_| scope.accounts.is_none());
+        let records = scope.accounts.is_none().then_some(lost.records);
         gaps.push(RecordGap { records, ..RecordGap::new(Kind::Lost, lost.oldest_ms, lost.newest_ms) });
     }
     for (account, erasure) in state.history.erasures().iter() {

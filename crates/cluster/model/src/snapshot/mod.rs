@@ -53,7 +53,9 @@ pub enum SnapshotError {
     #[error("a row of {0} bytes is too long for a snapshot")]
     RowTooLong(usize),
     #[error("a row could not be read: the snapshot is damaged")]
-    Row(#[source] postcard::Error),
+    Row(#[source] crate::PositionalReadError),
+    #[error("a row could not be written")]
+    UnwritableRow(#[source] crate::PositionalWriteError),
     #[error("a row with named fields could not be written or read")]
     Named(#[from] NamedError),
     #[error("a row refers to {0} that the snapshot does not contain: the snapshot is damaged")]

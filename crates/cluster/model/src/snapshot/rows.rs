@@ -36,8 +36,8 @@ impl<'a, 'p> Writer<'a, 'p> {
 
     pub(crate) fn row(&mut self, row: &impl Serialize) -> Result<(), SnapshotError> {
         self.buffer.clear();
-        // `to_extend` would copy event data byte by byte.
-        postcard::to_io(row, &mut self.buffer).map_err(SnapshotError::Row)?;
+        self.buffer = postcard::serialize_with_flavor(row, std::mem::take(&mut self.buffer))
+            .map_err(SnapshotError::UnwritableRow)?;
         let length = u32::try_from(self.buffer.len()).map_err(|_| SnapshotError::RowTooLong(self.buffer.len()))?;
         self.sink.write_all(&length.to_le_bytes())?;
         Ok(self.sink.write_all(&self.buffer)?)

@@ -11,7 +11,7 @@ pub(crate) fn settings(is_bound: bool) -> AcmeSettings {
         contacts: vec!["ops@example.org".to_owned()],
         names: vec!["files.example.org".to_owned()],
         challenge: AcmeChallenge::Http01,
-        external_account: Some(external).filter(|_| is_bound),
+        external_account: is_bound.then_some(external),
     }
 }
 
@@ -128,6 +128,6 @@ fn change_variants_keep_their_numbers() {
         AcmeChange::Seal { former: Sealed(Vec::new()), secret: Sealed(Vec::new()) },
     ];
     for (place, change) in changes.iter().enumerate() {
-        assert_eq!(usize::from(postcard::to_stdvec(change).unwrap()[0]), place, "{change:?}");
+        assert_eq!(usize::from(postcard::to_vec(change).unwrap()[0]), place, "{change:?}");
     }
 }

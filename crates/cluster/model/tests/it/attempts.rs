@@ -322,7 +322,7 @@ fn conditions_keep_their_encoding() {
         (Continues(9), vec![8, 9]),
         (PutCondition::Block(None), vec![9, 0]),
     ] {
-        assert_eq!(postcard::to_allocvec(&condition).unwrap(), bytes);
+        assert_eq!(postcard::to_vec(&condition).unwrap(), bytes);
     }
 }
 

@@ -73,7 +73,7 @@ fn changes_of_the_audit_log_keep_their_encoding() {
         (AuditChange::SealKey { former: Sealed(vec![7]), secret: Sealed(vec![8]) }, vec![2, 1, 7, 1, 8]),
         (AuditChange::Sign { key: Sha256([8; 32]), signature }, signed),
     ] {
-        assert_eq!(postcard::to_stdvec(&change).unwrap(), bytes);
+        assert_eq!(postcard::to_vec(&change).unwrap(), bytes);
     }
 }
 

@@ -135,7 +135,7 @@ fn changes_of_encryption_keep_their_encoding() {
         (EncryptionChange::Convert(vec![conversion(7, 8, 2)]), converted),
         (EncryptionChange::RequestErasure, vec![6]),
     ] {
-        assert_eq!(postcard::to_stdvec(&change).unwrap(), bytes);
+        assert_eq!(postcard::to_vec(&change).unwrap(), bytes);
     }
 }
 

@@ -190,12 +190,12 @@ fn encrypted_data_keeps_its_encoding() {
     let bytes = unhex(format!("016168{DATA}0000000000020001"));
     let new: NewEvent = postcard::from_bytes(&bytes).unwrap();
     assert_eq!(new.data.open(&Keys).unwrap(), CARD);
-    assert_eq!(postcard::to_stdvec(&new).unwrap(), bytes);
+    assert_eq!(postcard::to_vec(&new).unwrap(), bytes);
     let subject = Subject::Data(new.data.clone());
-    assert_eq!(postcard::to_stdvec(&subject).unwrap(), unhex(format!("0268{DATA}01")));
+    assert_eq!(postcard::to_vec(&subject).unwrap(), unhex(format!("0268{DATA}01")));
     let header = JournalHeader { kind: new.kind.clone(), account: name("b") };
     let entry = JournalEntry::new(EventId(7), header, new.data.clone(), 9);
-    assert_eq!(postcard::to_stdvec(&entry).unwrap(), unhex(format!("070161016268{DATA}09020001")));
+    assert_eq!(postcard::to_vec(&entry).unwrap(), unhex(format!("070161016268{DATA}09020001")));
     let conversion = EncryptionChange::ConvertEvents(vec![ReencryptedData { event: EventId(7), data: new.data }]);
-    assert_eq!(postcard::to_stdvec(&conversion).unwrap(), unhex(format!("07010768{DATA}0101")));
+    assert_eq!(postcard::to_vec(&conversion).unwrap(), unhex(format!("07010768{DATA}0101")));
 }

@@ -186,7 +186,7 @@ fn golden_file(name: &str) -> PathBuf {
 }
 
 fn keeps<T: serde::Serialize + serde::de::DeserializeOwned + PartialEq + std::fmt::Debug>(value: T, bytes: &str) {
-    assert_eq!(hex(&postcard::to_stdvec(&value).unwrap()), bytes, "{value:?} is written otherwise");
+    assert_eq!(hex(&postcard::to_vec(&value).unwrap()), bytes, "{value:?} is written otherwise");
     assert_eq!(postcard::from_bytes::<T>(&unhex(bytes)).unwrap(), value);
 }
 

@@ -346,7 +346,7 @@ fn holds_and_decisions_keep_their_encoding() {
     let earlier = Some(TransferId(7));
     let decision = Some(decision);
     let hold = Hold { event: EventId(1), attempt: 2, step: 3, continues_at: 4, reason, earlier, since_ms: 5, decision };
-    assert_eq!(postcard::to_stdvec(&hold).unwrap(), [1, 2, 3, 4, 1, b'n', 1, 7, 5, 1, 1, 1, b'a', 0, 0, 6]);
+    assert_eq!(postcard::to_vec(&hold).unwrap(), [1, 2, 3, 4, 1, b'n', 1, 7, 5, 1, 1, 1, b'a', 0, 0, 6]);
     let written = release(EventId(1), 2).encode(Vec::new()).unwrap();
     assert!(String::from_utf8_lossy(&written).contains(r#""action":{"Release":{"attempts":[2],"comment":"checked"}}"#));
 }

@@ -14,7 +14,7 @@ fn route_with_named_fields() -> Command {
 const ROUTE_JSON: &str = r#"{"version":1,"value":{"PutKindRoute":{"account":"a","kind":"file.received","steps":[{"command":{"program":"p","timeout_ms":5,"returns_files":true}}],"lane":null,"priority":null,"expected_version":null}}}"#;
 
 fn named_command(json: &str) -> Vec<u8> {
-    postcard::to_stdvec(&(10_000_u32, json)).unwrap()
+    postcard::to_vec(&(10_000_u32, json)).unwrap()
 }
 
 fn snapshot(state: &State) -> Vec<u8> {

@@ -259,5 +259,5 @@ fn reports_keep_their_encoding() {
         newest_blob: Some(BlobId(7)),
     };
     let report = ReserveChange::Report { node: RESERVE, report, answer: Some(ReserveAnswer::StaysReserve(8)) };
-    assert_eq!(postcard::to_stdvec(&report).unwrap(), [2, 4, 1, 2, 3, 4, 5, 1, 1, b'x', 6, 1, 7, 1, 1, 8]);
+    assert_eq!(postcard::to_vec(&report).unwrap(), [2, 4, 1, 2, 3, 4, 5, 1, 1, b'x', 6, 1, 7, 1, 1, 8]);
 }

@@ -46,7 +46,7 @@ fn zone_names_are_lower_case_letters_digits_and_inner_hyphens() {
     }
     for text in ["", "DC1", "-a", "a-", "a b", "a.b", "a_b", "zürich", "a\n", &"z".repeat(33)] {
         assert_eq!(ZoneName::parse(text), Err(ZoneNameError), "{text:?}");
-        assert!(postcard::from_bytes::<ZoneName>(&postcard::to_stdvec(text).unwrap()).is_err(), "{text:?}");
+        assert!(postcard::from_bytes::<ZoneName>(&postcard::to_vec(text).unwrap()).is_err(), "{text:?}");
     }
 }
 

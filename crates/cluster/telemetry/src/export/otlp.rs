@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     fn trusting_nobody() -> ClientConfig {
-        let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+        let builder = ClientConfig::builder_with_provider(Arc::new(flotilla_http_client::ring_provider()));
         let builder = builder.with_safe_default_protocol_versions().unwrap();
         builder.with_root_certificates(rustls::RootCertStore::empty()).with_no_client_auth()
     }

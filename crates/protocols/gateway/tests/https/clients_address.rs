@@ -22,7 +22,11 @@ async fn after(rig: &Rig, first: &[u8]) -> Option<String> {
     stream.write_all(first).await.unwrap();
     let mut roots = rustls::RootCertStore::empty();
     roots.add(rig.certificate.clone()).unwrap();
-    let config = rustls::ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+    let config = rustls::ClientConfig::builder_with_provider(flotilla_http_client::ring_provider().into())
+        .with_safe_default_protocol_versions()
+        .expect("ring has both versions")
+        .with_root_certificates(roots)
+        .with_no_client_auth();
     let name = ServerName::try_from("localhost").unwrap();
     let mut tls = TlsConnector::from(Arc::new(config)).connect(name, stream).await.ok()?;
     let password = base64::Engine::encode(&base64::engine::general_purpose::STANDARD, format!("ann:{PASSWORD}"));

@@ -16,7 +16,11 @@ pub(crate) struct Raw(pub(crate) TlsStream<TcpStream>);
 pub(crate) async fn connect(rig: &Rig) -> std::io::Result<Raw> {
     let mut roots = rustls::RootCertStore::empty();
     roots.add(rig.certificate.clone()).unwrap();
-    let config = rustls::ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+    let config = rustls::ClientConfig::builder_with_provider(flotilla_http_client::ring_provider().into())
+        .with_safe_default_protocol_versions()
+        .expect("ring has both versions")
+        .with_root_certificates(roots)
+        .with_no_client_auth();
     let stream = TcpStream::connect(rig.gateway.local_addr()).await?;
     let name = ServerName::try_from("localhost").unwrap();
     Ok(Raw(tokio_rustls::TlsConnector::from(Arc::new(config)).connect(name, stream).await?))

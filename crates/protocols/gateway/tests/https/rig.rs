@@ -92,7 +92,7 @@ pub(crate) async fn second(
     change: impl FnOnce(&mut Settings),
 ) -> Rig {
     // An earlier rig in this process may already have installed it.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = flotilla_http_client::ring_provider().install_default();
     let gateway = GatewayConfig::new("127.0.0.1:0".parse().unwrap());
     // These tests inspect the nodes' disks, so no file is carried in the log.
     let partners = PartnersConfig { carried_max_bytes: 0, ..PartnersConfig::default() };
@@ -122,7 +122,9 @@ pub(crate) async fn second(
     let pair = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
     let certificate = pair.cert.der().clone();
     let key = PrivatePkcs8KeyDer::from(pair.signing_key.serialize_der());
-    let tls = rustls::ServerConfig::builder()
+    let tls = rustls::ServerConfig::builder_with_provider(flotilla_http_client::ring_provider().into())
+        .with_safe_default_protocol_versions()
+        .expect("ring has both versions")
         .with_no_client_auth()
         .with_single_cert(vec![certificate.clone()], key.into())
         .unwrap();

@@ -70,7 +70,7 @@ fn text_of(file: &[u8]) -> Option<Zeroizing<String>> {
 }
 
 fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> String {
-    let units = bytes.chunks_exact(2).map(|pair| unit([pair[0], pair[1]]));
+    let units = bytes.as_chunks().0.iter().copied().map(unit);
     let mut text = String::with_capacity(bytes.len() * 2);
     text.extend(char::decode_utf16(units).map(|character| character.unwrap_or(char::REPLACEMENT_CHARACTER)));
     text

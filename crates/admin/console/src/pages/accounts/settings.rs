@@ -185,7 +185,7 @@ fn parse(setting: &AccountSetting, text: &str) -> Result<Value, ApiError> {
 
 /// The end of a day in UTC.
 fn end_of(field: &str, day: &str) -> Result<Timestamp, ApiError> {
-    let end = |day: Date| day.checked_add(1.day())?.to_zoned(TimeZone::UTC).map(|end| end.timestamp());
+    let end = |day: Date| day.checked_add(1.day())?.to_zoned_datetime(TimeZone::UTC).map(|end| end.timestamp());
     let wrong = |_| ApiError::invalid(field, "this is not a valid date").remedy("use the format 2027-12-31");
     day.parse::<Date>().and_then(end).map_err(wrong)
 }
@@ -202,7 +202,7 @@ pub(in crate::pages) fn keep_time_of_expiry(change: &mut Option<Option<Timestamp
 /// The last day before an expiry time, in UTC.
 fn last_day(end: &str) -> Option<String> {
     let last = end.parse::<Timestamp>().and_then(|end| end.checked_sub(1.millisecond())).ok()?;
-    Some(last.to_zoned(TimeZone::UTC).date().to_string())
+    Some(last.to_zoned_datetime(TimeZone::UTC).date().to_string())
 }
 
 #[cfg(test)]

@@ -224,7 +224,7 @@ pub(super) async fn submit(Form { visitor, fields }: Form<Vec<(String, String)>>
     }
     let ExpectationPreview { row, summary, deadlines } =
         expectations::preview(&visitor.admin.view().state, &which.name, &which.owner().0, &settings)?;
-    let in_words = |due: &jiff::Zoned| {
+    let in_words = |due: &jiff::ZonedDateTime| {
         let format = if due.second() == 0 { "%a %-d %b %Y, %H:%M %Z" } else { "%a %-d %b %Y, %H:%M:%S %Z" };
         due.strftime(format).to_string()
     };

@@ -27,7 +27,7 @@ impl Planner<'_> {
     /// Rewrites the expiry of a table, whose paths begin with `prefix`, as RFC 3339. An invalid one is recorded as an error and removed.
     pub(super) fn read_expiry(&mut self, entry: &Entry, prefix: &str, fields: &mut Fields) -> Option<RelativeExpiry> {
         let text = fields.get(KEY)?.as_str()?.to_owned();
-        let now = from_ms(now_ms() / 1000 * 1000).to_zoned(TimeZone::UTC);
+        let now = from_ms(now_ms() / 1000 * 1000).to_zoned_datetime(TimeZone::UTC);
         match parse_time(&text, TimeRole::Expiry, &now) {
             Ok(time) => {
                 fields.insert(KEY.to_owned(), json!(time.at));

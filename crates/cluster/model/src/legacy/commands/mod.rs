@@ -41,17 +41,17 @@ macro_rules! old_commands {
 
         impl OldCommand {
             /// Appends the encoded command to `bytes`.
-            pub(crate) fn encode(&self, bytes: Vec<u8>) -> postcard::Result<Vec<u8>> {
+            pub(crate) fn encode(&self, bytes: Vec<u8>) -> Result<Vec<u8>, crate::PositionalWriteError> {
                 match self {
                     $(Self::$name { $($field),* } => {
                         let number: u32 = $number;
-                        postcard::to_extend(&(number, $($field),*), bytes)
+                        postcard::serialize_with_flavor(&(number, $($field),*), bytes)
                     })*
                 }
             }
 
             /// Decodes the fields that follow `number`. Returns `None` if the command with this number has no old form.
-            pub(crate) fn decode(number: u32, fields: &[u8]) -> postcard::Result<Option<(Self, &[u8])>> {
+            pub(crate) fn decode(number: u32, fields: &[u8]) -> Result<Option<(Self, &[u8])>, crate::PositionalReadError> {
                 match number {
                     $($number => {
                         let (($($field,)*), rest) = postcard::take_from_bytes(fields)?;
@@ -149,7 +149,7 @@ pub(crate) struct Wrapped<const NUMBER: u32, T>(T);
 
 impl<const NUMBER: u32, T: Serialize> Serialize for Wrapped<NUMBER, T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_bytes(&postcard::to_stdvec(&(NUMBER, &self.0)).map_err(ser::Error::custom)?)
+        serializer.serialize_bytes(&postcard::to_vec(&(NUMBER, &self.0)).map_err(ser::Error::custom)?)
     }
 }
 

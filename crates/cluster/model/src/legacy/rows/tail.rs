@@ -68,23 +68,24 @@ mod tests {
     #[test]
     fn an_unused_tail_changes_no_bytes() {
         for field in [OptionWith::None, OptionWith::Some(1_u8), OptionWith::With(Some(1), 2_u8)] {
-            let bytes = postcard::to_stdvec(&field).unwrap();
+            let bytes = postcard::to_vec(&field).unwrap();
             let json = serde_json::to_string(&field).unwrap();
-            let stored = WithTail::new::<_, postcard::Error>(field, &Later::default()).unwrap();
-            assert_eq!(postcard::to_stdvec(&stored).unwrap(), bytes);
+            let stored = WithTail::new::<_, crate::PositionalWriteError>(field, &Later::default()).unwrap();
+            assert_eq!(postcard::to_vec(&stored).unwrap(), bytes);
             assert_eq!(serde_json::to_string(&stored).unwrap(), json);
         }
     }
 
     #[test]
     fn a_tail_is_read_or_refused_but_never_dropped() {
-        let stored = WithTail::new::<_, postcard::Error>(OptionWith::With(Some(1_u8), 2_u8), &Later { count: 3 });
-        let bytes = postcard::to_stdvec(&stored.unwrap()).unwrap();
+        let stored =
+            WithTail::new::<_, crate::PositionalWriteError>(OptionWith::With(Some(1_u8), 2_u8), &Later { count: 3 });
+        let bytes = postcard::to_vec(&stored.unwrap()).unwrap();
         let read = || postcard::from_bytes::<WithTail<u8, u8>>(&bytes).unwrap();
-        let (field, tail) = read().split::<Later, postcard::Error>().unwrap();
+        let (field, tail) = read().split::<Later, crate::PositionalReadError>().unwrap();
         assert_eq!(field.split(), (Some(1), Some(2)));
         assert_eq!(tail, Later { count: 3 });
-        assert!(read().split::<Earlier, postcard::Error>().is_err());
+        assert!(read().split::<Earlier, crate::PositionalReadError>().is_err());
         assert!(postcard::from_bytes::<OptionWith<u8, u8>>(&bytes).is_err());
     }
 }

@@ -15,10 +15,13 @@ const NONE: Option<u8> = None;
 const EMPTY: &[u64] = &[];
 
 /// Reads a row, and checks that it keeps its bytes and has this digest.
-fn read<T: Serialize + DeserializeOwned + Hash>(stored: impl Serialize, hashed: impl Hash) -> postcard::Result<T> {
-    let bytes = postcard::to_stdvec(&stored)?;
+fn read<T: Serialize + DeserializeOwned + Hash>(
+    stored: impl Serialize,
+    hashed: impl Hash,
+) -> Result<T, crate::PositionalReadError> {
+    let bytes = postcard::to_vec(&stored).unwrap();
     let row: T = postcard::from_bytes(&bytes)?;
-    assert_eq!(postcard::to_stdvec(&row)?, bytes);
+    assert_eq!(postcard::to_vec(&row).unwrap(), bytes);
     assert_eq!(FxBuildHasher.hash_one(&row), FxBuildHasher.hash_one(hashed));
     Ok(row)
 }

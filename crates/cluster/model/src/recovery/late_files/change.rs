@@ -183,7 +183,7 @@ pub(crate) enum RunStart {
 impl LateChanges {
     pub fn to_bytes(&self) -> Vec<u8> {
         // Encoding cannot fail: the changes are part of a command.
-        postcard::to_stdvec(self).unwrap_or_default()
+        postcard::to_vec(self).unwrap_or_default()
     }
 
     /// Whether a change has a key, an effect or a remark that release 0.10 cannot read.
@@ -311,7 +311,7 @@ impl LateChange {
     }
 
     pub fn encoded_bytes(&self) -> usize {
-        postcard::to_stdvec(self).map_or(usize::MAX, |bytes| bytes.len())
+        postcard::to_vec(self).map_or(usize::MAX, |bytes| bytes.len())
     }
 
     /// The contents that the new site must have, each with its length and checksum.

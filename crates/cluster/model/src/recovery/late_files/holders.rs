@@ -211,7 +211,7 @@ impl Planner<'_> {
             Some((GrantEnd::Renewed(next), _)) => Some(next),
             _ => None,
         };
-        let current = std::iter::successors(Some(id).filter(|_| is_revoked), renewal).last()?;
+        let current = std::iter::successors(is_revoked.then_some(id), renewal).last()?;
         let own = grants.get(&current).filter(|own| own.keeps_contents())?;
         let path = own.link()?.files().first()?.file.path.as_str();
         self.item(LateKey::Link(id), 0, &own.account, path, || Err(Omission::RevokedLate(current)))

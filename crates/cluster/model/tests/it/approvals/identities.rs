@@ -252,7 +252,7 @@ fn keyholders_keep_their_encoding() {
         })
     );
     let request = held(&mut state, "cy", &role("olga", AdministratorRole::Auditor));
-    let bytes = postcard::to_stdvec(state.approvals.requests().get(&request).unwrap()).unwrap();
+    let bytes = postcard::to_vec(state.approvals.requests().get(&request).unwrap()).unwrap();
     // No note; the keyholder cy; no approvers; a lock-out; one untouched flag. Two hashes follow.
     assert!(bytes[..bytes.len() - 64].ends_with(b"\x02\x00\x01\x01\x02cy\x00\x00\x01\x01\x00\x01"), "{bytes:?}");
 }

@@ -39,7 +39,7 @@ const TOO_MANY_NAMES: &str = "it has too many files for one approval: export the
 #[derive(Debug, thiserror::Error)]
 pub enum LateRestoreError {
     #[error(transparent)]
-    OldSite(#[from] PromoteError),
+    OldSite(Box<PromoteError>),
     #[error(transparent)]
     NotBegun(ClientError),
     #[error(
@@ -54,6 +54,12 @@ pub enum LateRestoreError {
     MixedFolders,
     #[error("the restore was interrupted; repeat the command to continue it")]
     Interrupted(#[from] ClientError),
+}
+
+impl From<PromoteError> for LateRestoreError {
+    fn from(error: PromoteError) -> Self {
+        Self::OldSite(Box::new(error))
+    }
 }
 
 /// Restores the changes in the old cluster's `folders` at the cluster that `client` reaches. With `keeps_both`, a file whose name is taken there

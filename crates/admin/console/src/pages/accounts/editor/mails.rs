@@ -99,7 +99,7 @@ pub(super) fn read(draft: &mut PartnerDraft) {
     }
     for (name, keys) in &mut draft.wanted.expectations {
         if changed.is_some() || !draft.base.expectations.contains_key(name) {
-            put(keys, "mail", json!(Some(&server).filter(|_| !to.is_empty())));
+            put(keys, "mail", json!((!to.is_empty()).then_some(&server)));
             put(keys, "to", json!(to));
             keys.retain(|key, _| key != "mail_on" || !to.is_empty());
             paths.push(format!("expectations.{name}.to"));
