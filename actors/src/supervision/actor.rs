@@ -2,7 +2,7 @@
 //!
 //! Actors on different nodes exchange heartbeats and commands over the TLS mesh. A message updates state and wakes the receiving actor,
 //! which reads the desired and the actual state again at each turn, so a restarted actor misses nothing. An actor has no access to the
-//! actix context, so it cannot start a timer that a flooded mailbox would starve.
+//! actix context, so all its timing comes from its supervisor.
 
 use serde::Serialize;
 

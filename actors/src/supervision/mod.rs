@@ -1,10 +1,10 @@
-//! Supervision on top of actix, adding what actix 0.13.5 lacks.
+//! Supervision on top of actix, adding what it lacks.
 //!
 //! An actor is woken by a tick, a change or the end of its own job, compares the desired state with the actual one, and acts
 //! ([`Supervised::turn`]). Each point below has a test in `actors/tests/supervision/`:
 //! - actix's own `Supervisor` does not survive a panic. This supervisor builds a new instance from a factory, with back-off, jitter and a
 //!   budget, and the [`ActorHandle`] stays valid.
-//! - A flooded mailbox starves the actor's timers. Here ticks are sent from outside, and at most one is outstanding.
+//! - A blocked actor's signals do not pile up: ticks are sent from outside, and at most one is outstanding.
 //!
 //! Messages reach an actor through shared state or a bounded channel, and wake it like any other change. Heavy futures run on the shared
 //! runtime ([`Ctx::offload`]), never on an actor's own thread.

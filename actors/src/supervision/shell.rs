@@ -14,11 +14,6 @@ use super::context::{Ctx, IncarnationState, Signal};
 use super::observer::Observer;
 use super::status::{Failure, FailureKind};
 
-/// The shell yields to the thread's other tasks after this many consecutive deliveries. actix polls a mailbox until it is empty, so one
-/// flooded actor would otherwise starve all others on its Arbiter. A limit of 64 has no measurable cost and keeps a batch well below a
-/// millisecond.
-const DELIVERIES_IN_A_ROW: u32 = 64;
-
 /// How an incarnation ended.
 pub(super) enum IncarnationEnd {
     /// The incarnation ended normally and is not restarted.
@@ -55,7 +50,6 @@ pub(super) struct Shell<A: Supervised> {
     pub(super) wakeups: Arc<AtomicU64>,
     pub(super) started: Option<oneshot::Sender<Addr<Self>>>,
     pub(super) ended: Option<oneshot::Sender<IncarnationEnd>>,
-    pub(super) in_a_row: u32,
 }
 
 impl<A: Supervised> Shell<A> {
@@ -139,11 +133,6 @@ impl<A: Supervised> Handler<MailboxMessage<A>> for Shell<A> {
                 None => {}
             },
             MailboxMessage::End(end) => self.end(end, context),
-        }
-        self.in_a_row += 1;
-        if self.in_a_row >= DELIVERIES_IN_A_ROW {
-            self.in_a_row = 0;
-            context.wait(actix::fut::wrap_future(tokio::task::yield_now()));
         }
     }
 }

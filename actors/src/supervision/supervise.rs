@@ -129,8 +129,7 @@ impl<A: Supervised> Supervision<A> {
                     Ok(actor) => {
                         let started = Some(started_sender);
                         let ended = Some(ended_sender);
-                        Shell { actor: Some(Box::new(actor)), link, status, wakeups, started, ended, in_a_row: 0 }
-                            .start();
+                        Shell { actor: Some(Box::new(actor)), link, status, wakeups, started, ended }.start();
                     }
                     Err(payload) => {
                         let failure = Failure::new(FailureKind::Panic, panic_message(&*payload));
