@@ -59,7 +59,7 @@ fn limits_apply_to_names_attributes_and_cdata_sections() {
 
 #[test]
 fn namespaces_are_limited() {
-    for declaration in ["xmlns=", "xmlns:n=", "xmlns:n\n= ", "n:xmlns="] {
+    for declaration in ["xmlns=", "xmlns:n=", "xmlns:n\n= ", "xmlns:n='u' n:xmlns="] {
         check_limit(NAMESPACE_BYTES_MAX, XmlError::NamespaceTooLong, |bytes| {
             format!("<a {declaration}'{}'/>", "u".repeat(bytes))
         });

@@ -197,7 +197,7 @@ impl Collector for Durations {
             None,
             MetricType::Histogram,
         )?;
-        let bounds = LATENCY_BOUNDS_MS.iter().map(|bound| *bound as f64 / 1000.0).chain([f64::MAX]);
+        let bounds = LATENCY_BOUNDS_MS.iter().map(|bound| *bound as f64 / 1000.0).chain([f64::INFINITY]);
         for (method, histogram) in METHODS.into_iter().zip(&self.0.latency) {
             let buckets: Vec<(f64, u64)> = bounds.clone().zip(histogram.buckets.iter().map(load)).collect();
             let count = buckets.iter().map(|(_, count)| count).sum();

@@ -109,7 +109,7 @@ fn keys_that_cannot_be_used_are_recognised() {
     gpg.private().check_usable(NOW_MS + 40 * DAY_MS).unwrap();
     let stub = gpg.run(&format!("--export-secret-subkeys {}!", key.fingerprint()), b"");
     assert_error!(PrivateKey::parse(&stub, None).unwrap().check_usable(NOW_MS), NoSecret(_));
-    let brainpool = Gnupg::new().generate("ed25519 sign never", &["brainpoolP256r1 encr never"]);
+    let brainpool = Gnupg::new().generate("ed25519 sign never", &["brainpoolP512r1 encr never"]);
     assert_error!(brainpool.check_usable(NOW_MS), UnsupportedAlgorithm(_));
     assert_error!(Gnupg::new().generate("ed25519 cert never", &[]).check_usable(NOW_MS), Unfit { .. });
 }

@@ -66,6 +66,7 @@ fn all_supported_gnupg_key_types_work_in_both_directions() {
         ("ed25519 cert never", &["cv25519 encr never", "ed25519 sign never"]),
         ("nistp256 sign never", &["nistp384 encr never"]),
         ("nistp521 sign never", &["nistp256 encr never"]),
+        ("brainpoolP256r1 sign never", &["brainpoolP384r1 encr never"]),
     ] {
         let gpg = Gnupg::new();
         gpg.generate(primary, subkeys);

@@ -142,7 +142,7 @@ fn room(context: &Context, length: u64) -> Result<SemaphorePermit<'_>, Problem> 
     })
 }
 
-/// A body can exceed its `Content-Length`, which is not enforced on requests with `Upgrade` (a header this server ignores).
+/// A chunked body declares no length, so the limit is checked while reading.
 async fn read(context: &Context, payload: Payload, length_max: u64) -> Result<Bytes, Problem> {
     let config = &context.config;
     let mut body = Body::new(payload, context.counters.clone(), config.body_timeout, config.body_progress_bytes);

@@ -123,10 +123,10 @@ async fn wrong_methods_and_paths_are_reported() {
 async fn a_body_may_not_exceed_its_declared_length() {
     let rig = rig().await;
     let mut client = connect(&rig).await.unwrap();
-    // With an upgrade, `Content-Length` does not delimit the body.
+    // An upgrade must not lift the limit of `Content-Length`.
     let headers =
         "Content-Type: application/json\r\nContent-Length: 1\r\nConnection: upgrade\r\nUpgrade: websocket\r\n";
     client.head("POST /events", headers).await;
-    client.write(" ".repeat(100)).await;
-    assert_eq!(client.status().await, 413);
+    client.write(r#"{"kind":"a","data":1}"#).await;
+    assert_eq!(client.status().await, 400);
 }
