@@ -106,11 +106,7 @@ fn file_row(transfer: TransferView) -> TourFile {
         partner: display_name(&transfer.account).to_owned(),
         name: transfer.path.rsplit('/').next().unwrap_or_default().to_owned(),
         node: or_dash(transfer.worker_node),
-        state: if transfer.is_rejected {
-            "Rejected".to_owned()
-        } else {
-            transfer.state.replace(" subtransmission", "")
-        },
+        state: transfer.shown_state().to_owned(),
         is_rejected: transfer.is_rejected,
     }
 }
