@@ -16,6 +16,8 @@ pub(super) struct Obligation<'a> {
     /// `None` for a delivery that nothing had asked for.
     pub(super) opened_ms: Option<u64>,
     pub(super) is_requested_again: bool,
+    /// The file, or a part of it, was waiting when the run took it on.
+    pub(super) was_awaited: bool,
     pub(super) decider: Option<&'a Decider>,
     /// The reason why the work has stopped, and since when.
     pub(super) status: Option<(u64, &'a WorkStatus)>,
@@ -53,6 +55,7 @@ impl<'a> Obligation<'a> {
             occasion: Occasion::Arrival,
             opened_ms,
             is_requested_again: false,
+            was_awaited: false,
             decider: None,
             status: None,
             is_doubted: false,

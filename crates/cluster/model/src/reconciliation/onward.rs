@@ -66,7 +66,10 @@ impl Obligation<'_> {
         let discharge = if has(OnwardNews::Unknown) {
             Discharge::Ended(ClosureKind::Discarded, "the receiving account has given up its delivery")
         } else if has(OnwardNews::Rejected) {
-            Discharge::Ended(ClosureKind::Rejected, "the file was rejected or discarded in the receiving account")
+            Discharge::Ended(
+                ClosureKind::Rejected,
+                "the file was rejected or discarded before the receiving account had delivered all that it got",
+            )
         } else if has(OnwardNews::Lost) {
             let reason = "the file was deleted or overwritten in the receiving account, or no run there takes it";
             Discharge::Ended(ClosureKind::Deleted, reason)

@@ -140,6 +140,7 @@ impl Reconciler {
         self.check_completeness(row, &facts);
         let mut ledger = FileLedger::of(&facts, until_ms);
         self.check_receivers(&ledger);
+        ledger.count_further_parts_as_new();
         ledger.defer_to_receivers(&facts, until_ms);
         self.list_late_refusals(row, &facts, &ledger);
         self.list_unused_links(row, &ledger);

@@ -139,6 +139,7 @@ impl<'a> FileLedger<'a> {
         one.work = work;
         one.status = None;
         one.is_requested_again = is_requested_again;
+        one.was_awaited = found.is_some();
         index
     }
 

@@ -117,9 +117,26 @@ fn an_archive_is_accepted_only_when_each_part_has_left() {
             let losses = day.exceptions.iter().filter(|one| one.kind == ExceptionKind::Deleted).count();
             assert_eq!(losses, usize::from(is_lost), "{case}: {day:?}");
             assert!(day.balances() && !day.has_open() && !day.has_repetitions(), "{case}: {day:?}");
+            assert_eq!(day.total.requested_again.count, 0, "{case}: {day:?}");
             reloaded(&state);
         }
     }
+}
+
+#[test]
+fn a_rejected_part_is_no_repetition_of_the_part_that_was_paid() {
+    let (mut state, id) = unpacked("a");
+    ended(&mut state, id, WorkEnd::Done);
+    finish(&mut state, "x", End::Paid);
+    apply(&mut state, [schedule("out", vec![action(ActionKind::Hold), send()])]);
+    let run = run_with(&mut state, "out/y");
+    holds(&mut state, run, "large");
+    apply(&mut state, [crate::holds::reject(run, 1)]);
+
+    let day = report(&state);
+    assert_eq!(day.total.requested_again.count, 0, "{day:?}");
+    assert!(day.exceptions.iter().any(|one| one.kind == ExceptionKind::Rejected), "{day:?}");
+    assert!(day.exceptions.iter().all(|one| !one.reason.contains("repetition")), "{day:?}");
 }
 
 #[test]
