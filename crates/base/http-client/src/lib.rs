@@ -13,6 +13,7 @@ use reqwest::redirect::Policy;
 use reqwest::{Client, ClientBuilder, RequestBuilder, StatusCode, Url};
 use rustls::ClientConfig;
 use rustls::crypto::CryptoProvider;
+use rustls::crypto::ring::kx_group::{SECP256R1, SECP384R1, X25519};
 
 pub use proxy_variables::{ProxyVariableError, check_proxy_variables, ignored_proxy_exceptions};
 
@@ -25,7 +26,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
     reason = "rustls deprecates it for lacking that exchange, and ring is this project's one provider"
 )]
 pub fn ring_provider() -> CryptoProvider {
-    rustls::crypto::ring::default_provider()
+    // Nearly all servers accept a first share of X25519, and so need no second hello.
+    CryptoProvider { kx_groups: vec![X25519, SECP256R1, SECP384R1], ..rustls::crypto::ring::default_provider() }
 }
 
 /// The kind of server that a client talks to. The kind decides whether the proxy variables of the environment apply.

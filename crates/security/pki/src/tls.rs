@@ -8,6 +8,7 @@ use std::sync::{Arc, OnceLock};
 use rustls::client::Resumption;
 use rustls::client::danger::ServerCertVerifier;
 use rustls::crypto::CryptoProvider;
+use rustls::crypto::ring::kx_group::{SECP256R1, SECP384R1, X25519};
 use rustls::server::NoServerSessionStorage;
 use rustls::version::{TLS12, TLS13};
 use rustls::{ClientConfig, Error, ServerConfig, SupportedProtocolVersion};
@@ -33,7 +34,7 @@ pub fn crypto_provider() -> Arc<CryptoProvider> {
     let build = || {
         #[expect(deprecated, reason = "rustls deprecates it for lacking the exchange that the next line adds")]
         let mut provider = rustls::crypto::ring::default_provider();
-        provider.kx_groups.insert(0, &flotilla_key_exchange::HybridGroup);
+        provider.kx_groups = vec![&flotilla_key_exchange::HybridGroup, X25519, SECP256R1, SECP384R1];
         Arc::new(provider)
     };
     PROVIDER.get_or_init(build).clone()
