@@ -217,7 +217,8 @@ fn code_of(rejection: &Rejection) -> Code {
             NoCurrentRoute { .. }
             | WouldDeliverAgain { .. }
             | flotilla_model::AlreadyDelivered { .. }
-            | flotilla_model::OutdatedResults { .. },
+            | flotilla_model::OutdatedResults { .. }
+            | flotilla_model::SentUnderOtherName { .. },
         ) => Code::WrongState,
         R::NoCluster | R::Queue(QueueFull { .. } | QueueBytesFull { .. }) | R::BacklogFull => Code::Unavailable,
         R::Routes(flotilla_model::RouteAwaitsClock { .. }) => Code::Unavailable,

@@ -195,6 +195,7 @@ numbered! {
         TooManyPublications = 155,
         AlreadyDelivered = 192,
         OutdatedResults = 194,
+        SentUnderOtherName = 195,
     }
     Integrations(IntegrationRejection) {
         NoSuchIntegration = 102,

@@ -184,6 +184,8 @@ fn current_header(state: &State, event: &EventRecord, origin: &DeliveryOrigin) -
             format!("a delivery to {}, which step {number} of the current route does not have", origin.destination);
         return Err(refusal(event, text));
     };
+    // A delivery keeps its numbers in any case.
+    super::current_route::number_after_delivery(state, event, state.runs.step_progress(event.id, branches.step), step)?;
     let mut current = route_of_delivery(&run.route, branches.step, step.clone());
     std::sync::Arc::make_mut(&mut current).version = route.version;
     let kind = EventKind::Delivery(Box::new(DeliveryOrigin { destination: destination.clone(), ..origin.clone() }));

@@ -37,6 +37,36 @@ fn moves_to_other_account(step: &Step, own: &AccountName) -> bool {
     settings["account"].as_str().is_some_and(|account| account != own.as_str())
 }
 
+fn setting_of(step: &Step, key: &str) -> serde_json::Value {
+    let Step::Action { kind: ActionKind::Send, settings } = step else { return serde_json::Value::Null };
+    serde_json::from_str::<serde_json::Value>(settings).unwrap_or_default()[key].clone()
+}
+
+/// The first number with which a corrected `send` continues after it has delivered files. Its triggers and commands name those files.
+pub(super) fn number_after_delivery(
+    state: &State,
+    event: &EventRecord,
+    progress: StepProgress,
+    current: &Step,
+) -> Result<Option<u64>, Rejection> {
+    let Some(former) = event.route.steps.get(progress.step as usize) else { return Ok(None) };
+    let has_delivered =
+        progress.done > 0 || state.runs.deliveries(event.id, progress.step).delivered().next().is_some();
+    if !has_delivered || !state.formats().has(crate::Feature::BalancedDays) {
+        return Ok(None);
+    }
+    let is_same = |key| setting_of(former, key) == setting_of(current, key);
+    if is_same("folder") && is_same("name") {
+        let counts = |key| setting_of(current, key).as_str().is_some_and(|text| text.contains("{counter"));
+        return Ok(progress.first_number.filter(|_| counts("folder") || counts("name")));
+    }
+    let has_commands = setting_of(current, "after").as_array().is_some_and(|commands| !commands.is_empty());
+    if has_commands || setting_of(current, "trigger").is_string() {
+        return Err(crate::SentUnderOtherName { event: event.id }.into());
+    }
+    Ok(None)
+}
+
 /// The event continues at its failed step if the steps before it are unchanged. Otherwise it starts from the beginning.
 pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -> Result<(), Rejection> {
     partners::check_same_account(state, &event.account, event.created_ms)?;
@@ -74,12 +104,14 @@ pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -
         revive_event(state, event, 0, Some(&route));
         return Ok(());
     }
+    let corrected = current.filter(|_| former != current);
+    let first_number = corrected.map(|step| number_after_delivery(state, event, progress, step)).transpose()?.flatten();
     transfers::note_replaced_steps(state, event, route.steps.get(at..).unwrap_or_default());
     end_failure_branch(state, event.id);
     if former != current && state.runs.rows.contains(&event.id) {
         // A different name pattern uses a different counter.
         let done = if is_same_step { progress.done } else { 0 };
-        state.runs.set_progress(event.id, StepProgress { step: progress.step, done, ..StepProgress::default() });
+        state.runs.set_progress(event.id, StepProgress { step: progress.step, done, is_in_doubt: false, first_number });
     }
     crate::recovery::doubt_other_steps(state, event, &route);
     state.queue.set_event_state(event.id, |row| row.set_route(&route));

@@ -35,4 +35,9 @@ pub enum RunRejection {
          giving the current steps and only the destinations that lack the files"
     )]
     OutdatedResults { run: EventId, number: u64 },
+    #[error(
+        "event {event} has delivered files under the step's former name or folder, so its trigger or commands would name \
+         files that the partner lacks: keep the name and the folder until the retry has ended"
+    )]
+    SentUnderOtherName { event: EventId },
 }

@@ -352,6 +352,23 @@ fn a_retry_with_other_steps_leaves_out_the_destination_that_has_the_file() {
 }
 
 #[test]
+fn a_corrected_trigger_names_the_file_that_was_delivered() {
+    let step = |name: &str, trigger: &str| send(&format!(r#""site":"one","name":"{name}","trigger":"{trigger}""#));
+    let mut state = cluster(vec![step("{counter}", "READY")]);
+    arrives(&mut state, "x", 1);
+    change(&mut state, RUN, RunChange::TakeNumbers { pattern: "{counter}".to_owned(), count: 1 });
+    change(&mut state, RUN, RunChange::Deliveries { files: vec![(0, DeliveryState::Delivered)] });
+    end(&mut state, RUN, failed());
+
+    apply(&mut state, [route("a", "file.received", vec![step("pay-{counter}", "{name}.ok")])]);
+    assert!(refusal(&mut state, RUN, EventAction::RetryWithCurrentRoute).contains("former name"));
+
+    let corrected = route("a", "file.received", vec![step("{counter}", "{name}.ok")]);
+    apply(&mut state, [corrected, operate(RUN, EventAction::RetryWithCurrentRoute)]);
+    assert_eq!(state.runs.step_progress(RUN, 0).first_number, Some(1));
+}
+
+#[test]
 fn a_retry_with_other_steps_repeats_no_call() {
     for call in [true, false].map(crate::late_files::webhook) {
         let later = send(r#""site":"one""#);

@@ -37,7 +37,7 @@ fn mark_of(file: &Outgoing) -> Sha256 {
 fn may_be_hidden(site: &str, path: &str) -> String {
     format!(
         "{path} may have been sent to {site} before, and the server has never shown a file there, so this one might overwrite it. \
-         If the partner takes each file as it arrives, set `collects_files` for the site; otherwise put {{counter}} into the name"
+         If the partner takes each file as it arrives, set `collects_files` for the site; otherwise put {{counter}} into this name"
     )
 }
 
