@@ -19,6 +19,10 @@ const EXPLAINED: &[(&str, &str)] = &[
         "the second step error",
         "openraft lost leadership between the two steps of a change of voters; the next primary completes it",
     ),
+    (
+        "h1::dispatcher: Internal server error: unexpected",
+        "actix has failed the body of a client that hung up, and then decodes the rest of its buffer",
+    ),
     ("this node's clock is wrong", "a fault shifted the clock"),
     ("failed actor=\"gmp-pool\"", "a removed node can no longer claim work"),
 ];
