@@ -78,6 +78,7 @@ impl ServiceManager {
     /// Sends a keep-alive each time `status` returns.
     pub(crate) async fn keep(&self, status: impl AsyncFn() -> String) -> Infallible {
         if self.socket.is_none() {
+            // Without a service manager, nobody expects a keep-alive, and this wait never ends.
             std::future::pending::<()>().await;
         }
         let every = self.watchdog.map_or(TELL_EVERY, |watchdog| TELL_EVERY.min(watchdog / 3));

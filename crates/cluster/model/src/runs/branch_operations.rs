@@ -184,7 +184,7 @@ fn current_header(state: &State, event: &EventRecord, origin: &DeliveryOrigin) -
             format!("a delivery to {}, which step {number} of the current route does not have", origin.destination);
         return Err(refusal(event, text));
     };
-    // A delivery keeps its numbers in any case.
+    // Only the refusal matters here, because `retry_as` keeps the numbers of an unchanged name.
     super::current_route::number_after_delivery(state, event, state.runs.step_progress(event.id, branches.step), step)?;
     let mut current = route_of_delivery(&run.route, branches.step, step.clone());
     std::sync::Arc::make_mut(&mut current).version = route.version;
