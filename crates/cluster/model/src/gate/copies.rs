@@ -1,5 +1,5 @@
 //! The deliveries that have happened. Those of a guarded file stay with its standing; those of other files only until a schedule's run
-//! has finished them, so that the run after a discarded one repeats none.
+//! has finished them, so that the run after a discarded one repeats none. The steps after `on-failure` leave records of all files.
 
 use std::hash::{Hash, Hasher};
 
@@ -140,7 +140,7 @@ impl Gate {
     fn close_records(&mut self, file: TransferId, run: &EventRecord, end: RunEnd) {
         let forgets = end == RunEnd::Completed && !self.is_guarded(file);
         for (key, record) in self.records_of(file).map(|(key, row)| (key.clone(), row.clone())).collect::<Vec<_>>() {
-            if forgets && record.is_of_schedule(run) {
+            if forgets && (record.is_of_schedule(run) || (record.is_fallback && run.file().is_none())) {
                 self.deliveries.remove(&key);
             } else if record.run == run.id && record.end.is_none() {
                 self.deliveries.insert(key, DeliveryRecord { end: Some(end), ..record });

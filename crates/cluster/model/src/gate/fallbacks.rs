@@ -1,5 +1,8 @@
 //! The steps after `on-failure`. A program, a webhook or another account there may report the failure or pay the file, and nothing tells
-//! which. A guarded file therefore reaches each of them once, but also if its checks have failed or its sender is stopped.
+//! which. A guarded file therefore reaches each of them once, but also if its checks have failed or its sender is stopped. Any other file
+//! reaches a site, an account or a link once, and is reported to programs and webhooks at each failure.
+
+use std::collections::BTreeSet;
 
 use super::copies::{DeliveryKey, DeliveryRecord};
 use super::objection::Objection;
@@ -8,6 +11,7 @@ use super::ruling::Judge;
 use super::standing::Standing;
 use crate::ids::{EventId, TransferId};
 use crate::queue::EventRecord;
+use crate::reconciliation::Addressee;
 use crate::routes::Step;
 use crate::state::State;
 
@@ -22,6 +26,36 @@ struct Substitute<'a> {
 
 pub(super) fn is_failure_step(event: &EventRecord, step: u32) -> bool {
     event.route.steps.iter().take(step as usize).any(|step| *step == Step::OnFailure)
+}
+
+/// Whether each repetition of this failure step would leave another copy. Such a step records files without a guard too.
+pub(crate) fn copies_after_failure(event: &EventRecord, index: u32) -> bool {
+    let copies = |step: &Step| {
+        step.passes_file_on() && !step.is_move() && !matches!(step, Step::Webhook(_) | Step::Command { .. })
+    };
+    is_failure_step(event, index) && event.route.steps.get(index as usize).is_some_and(copies)
+}
+
+/// Whether the run's failure step has delivered one of its files.
+pub(crate) fn has_delivered_at(state: &State, event: &EventRecord, step: u32) -> bool {
+    let files = crate::transfers::carried_by_all(state, event.id, &state.runs.work_files(event));
+    files.into_iter().flat_map(|file| state.gate.records_of(file)).any(|(key, record)| {
+        record.is_fallback
+            && (record.run, record.step, record.end) == (event.run_id(), step, None)
+            && may_go_to(state, event, step, &key.recipient)
+    })
+}
+
+/// Whether the step may deliver to the recipient. A record's step may have been replaced by a correction of the route.
+fn may_go_to(state: &State, event: &EventRecord, index: u32, recipient: &Recipient) -> bool {
+    let Some(step) = event.route.steps.get(index as usize).filter(|step| step.passes_file_on()) else { return false };
+    Addressee::all_of(state, &event.account, step).into_iter().any(|to| match (to, recipient) {
+        (Addressee::Site(name), Recipient::Site(other)) => name == *other,
+        // A placeholder stands for any account.
+        (Addressee::Account(name), Recipient::Account(other)) => name == *other || name.contains('{'),
+        (Addressee::Undecided, Recipient::Account(_)) => true,
+        _ => Recipient::named_by(step).as_ref() == Some(recipient),
+    })
 }
 
 /// Whether a failure step records even the files that have failed before their guard. A retry may bring them past it.
@@ -52,7 +86,9 @@ fn deliveries_of(state: &State, file: TransferId) -> Vec<Substitute<'_>> {
 /// Whether the worker skips a failure step, because an earlier failure of the run has done its work. The gate would hold the step.
 pub fn is_finished_fallback(state: &State, event: &EventRecord, step: u32) -> bool {
     is_failure_step(event, step)
-        && Passage::of(state, event, step).is_some_and(|passage| passage.may_be_report() && passage.has_run_before())
+        && (crate::runs::has_finished_before(state, event, step)
+            || Passage::of(state, event, step)
+                .is_some_and(|passage| passage.may_be_report() && passage.has_run_before()))
 }
 
 impl Passage<'_> {
@@ -60,10 +96,15 @@ impl Passage<'_> {
         self.handles_failure() && !matches!(self.step.kind(), "send" | "publish")
     }
 
+    fn is_under_guard(&self) -> bool {
+        self.event.route.has_guard() || super::has_guarded_file(self.state, self.event)
+    }
+
     /// Whether this is a failure step that the gate neither judges nor records.
     pub(super) fn is_exempt(&self) -> bool {
-        let is_judged = || self.event.route.has_guard() || super::has_guarded_file(self.state, self.event);
-        self.handles_failure() && self.terms.is_none() && (!is_judged() || self.repeats_key() || self.is_quarantined())
+        self.handles_failure()
+            && !copies_after_failure(self.event, self.index)
+            && (!self.is_under_guard() || self.repeats_key() || self.is_quarantined())
     }
 
     /// Whether the worker marks a program as begun, but then skips it because a scanner has not released a file.
@@ -75,6 +116,9 @@ impl Passage<'_> {
     /// Whether the objection may be the very failure that the step reports.
     pub(super) fn tolerates(&self, objection: &Objection) -> bool {
         use Objection as O;
+        if self.handles_failure() && self.terms.is_none() && !self.is_under_guard() {
+            return !matches!(objection, O::Copies { .. });
+        }
         self.may_be_report()
             && matches!(
                 objection,
@@ -83,15 +127,34 @@ impl Passage<'_> {
     }
 
     /// Whether a retry would bring the recipient a file that the failure steps have given it. A move leaves no second copy.
-    pub(super) fn follows_fallback(&self, record: &DeliveryRecord) -> bool {
+    pub(super) fn follows_fallback(&self, recipient: &Recipient, record: &DeliveryRecord) -> bool {
         // Two failure steps may share a recipient, but a corrected route may have the same step in another place.
         let is_of_this_pass = || {
             self.handles_failure()
                 && record.step <= self.index
                 && is_failure_step(self.event, record.step)
-                && self.event.route.steps[record.step as usize].passes_file_on()
+                && (record.step == self.index || may_go_to(self.state, self.event, record.step, recipient))
         };
         record.is_fallback && !self.step.is_move() && !is_of_this_pass()
+    }
+
+    /// Whether the failure steps' record of a file without a guard counts against this run. A resubmission is a consent, and a
+    /// schedule's next run is none.
+    pub(super) fn is_bound_by_fallback(&self, record: &DeliveryRecord) -> bool {
+        record.is_fallback && (record.run == self.run.id || self.scheduled_work().is_some())
+    }
+
+    /// The copies of a file without a guard that this failure step has delivered under names which the run no longer has.
+    pub(super) fn copies_in_other_forms(&self, file: TransferId, recipient: &Recipient) -> u32 {
+        let positions = self.positions_of(file).iter();
+        let present: BTreeSet<_> = positions.flat_map(|position| self.keys_at(*position, file, recipient)).collect();
+        let records = self.state.gate.records_of(file).filter(|(key, record)| {
+            key.recipient == *recipient
+                && record.step == self.index
+                && self.is_bound_by_fallback(record)
+                && !present.contains(key)
+        });
+        records.map(|(_, record)| record.times).sum()
     }
 
     /// The recipients at which a release of the file has shown all recorded copies.
@@ -160,15 +223,14 @@ impl Passage<'_> {
             && self.own_fallbacks(self.files[0].file.transfer).any(|(_, record)| record.step == self.index)
     }
 
-    /// The deliveries that this run's failure steps have made to the step's recipient, or to any if only the command names it.
+    /// The deliveries that this run's failure steps have made to the step's recipient.
     fn own_fallbacks(&self, file: TransferId) -> impl Iterator<Item = (&DeliveryKey, &DeliveryRecord)> {
-        let recipient = self.recipient();
         let run = self.run.id;
         self.state.gate.records_of(file).filter(move |(key, record)| {
             record.is_fallback
                 && record.run == run
                 && record.end.is_none()
-                && recipient.as_ref().is_none_or(|own| *own == key.recipient)
+                && may_go_to(self.state, self.event, self.index, &key.recipient)
         })
     }
 

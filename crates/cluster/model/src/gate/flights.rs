@@ -1,4 +1,4 @@
-//! The deliveries that are in progress. A file that is neither guarded nor scheduled, and that claims no path at a site, needs no row.
+//! The deliveries that are in progress. A file that is neither guarded, scheduled nor failed, and that claims no path at a site, needs no row.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Gate;
 use super::copies::{DeliveryKey, DeliveryRecord, RunEnd, ScheduledWork};
-use super::fallbacks::{is_failure_step, is_fallback_of_guard};
+use super::fallbacks::{copies_after_failure, is_failure_step, is_fallback_of_guard};
 use super::passage::{Departure, Passage, Recipient};
 use super::places::{SitePlace, note_version};
 use super::share_entries::repeated_file;
@@ -141,8 +141,10 @@ impl Passage<'_> {
         let schedule = self.scheduled_work().cloned().filter(|_| !self.handles_failure());
         // The guard may follow the step that shares the file.
         let awaits_guard = matches!(recipient, Recipient::SharedFolder(_)) && self.event.route.has_guard();
-        let records_all =
-            schedule.is_some() || awaits_guard || is_fallback_of_guard(self.state, self.event, self.index);
+        let records_all = schedule.is_some()
+            || awaits_guard
+            || copies_after_failure(self.event, self.index)
+            || is_fallback_of_guard(self.state, self.event, self.index);
         let mut files = self.transfers_at(key.position);
         files.retain(|file| self.state.gate.is_guarded(*file) || (records_all && !is_shared(*file)));
         let place = self.state.gate.flights.get(&key).and_then(|flight| flight.place);
@@ -256,6 +258,19 @@ pub(crate) fn forget_places(gate: &mut Gate, event: EventId) {
     let due = gate.flights_of(event).filter(|(_, flight)| flight.stage == FlightStage::Due);
     for key in due.map(|(key, _)| *key).collect::<Vec<_>>() {
         super::places::set_place(gate, key, None);
+    }
+}
+
+/// Gives the event's rows the new positions of their `steps`, after a correction of its route.
+pub(crate) fn move_flights(gate: &mut Gate, event: EventId, steps: &BTreeMap<u32, u32>) {
+    let mut moved = Vec::new();
+    for key in gate.flights_of(event).map(|(key, _)| *key).collect::<Vec<_>>() {
+        if let Some(&step) = steps.get(&key.step).filter(|step| **step != key.step) {
+            moved.extend(gate.flights.remove(&key).map(|flight| (FlightKey { step, ..key }, flight)));
+        }
+    }
+    for (key, flight) in moved {
+        gate.flights.insert(key, Flight::clone(&flight));
     }
 }
 

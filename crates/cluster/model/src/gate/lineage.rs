@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Gate;
 use super::portion::Portion;
+use super::repeated_results::may_be_resubmitted;
 use super::standing::{is_shared, make_room};
 use crate::TooManyFiles;
 use crate::ids::{BlobId, TransferId};
@@ -88,6 +89,14 @@ impl Derivation<'_> {
                 sources.entry(file).or_default().extend_from_slice(state.gate.portions_of(file, input.blob));
             }
         }
+        let contents = || self.results.iter().map(|one| one.file.blob);
+        let has_known_double = !doubled.is_empty();
+        let overlapping = sources.iter().filter(|(_, portions)| portions.len() > 1 && Portion::have_overlap(*portions));
+        doubled.extend(overlapping.map(|(file, _)| *file));
+        for file in doubled.iter().filter(|file| may_be_resubmitted(state, **file)) {
+            traces.doubled.entry(*file).or_default().extend(contents());
+        }
+
         // A later run may take the results of files without a guard to one.
         let has_guard = || all_routes_of(state, &event.account).any(Route::has_guard);
         let may_meet_guard = sources.len() > 1 && has_guard();
@@ -101,16 +110,15 @@ impl Derivation<'_> {
             return Err(TooManyFiles { limit: state.limits.run_files as u64 }.into());
         }
 
-        let contents = || self.results.iter().map(|one| one.file.blob);
         let others: BTreeSet<_> = sources.keys().copied().filter(|file| *file != carrier).collect();
         if !others.is_empty() && !is_shared(carrier) {
             traces.packed.entry(carrier).or_default().extend(contents().map(|blob| (blob, others.clone())));
         }
         let names: Vec<_> = self.results.iter().map(|one| one.file.path.file_name()).collect();
         let inputs: Vec<_> = sources.keys().copied().collect();
-        let has_known_repetition = !doubled.is_empty() || (names.len() > 1 && state.gate.has_twins_among(&inputs));
+        let has_known_repetition = has_known_double || (names.len() > 1 && state.gate.has_twins_among(&inputs));
         for (file, portions) in sources {
-            let is_doubled = doubled.contains(&file) || (portions.len() > 1 && Portion::have_overlap(&portions));
+            let is_doubled = doubled.contains(&file);
             if is_doubled && (state.gate.is_guarded(file) || has_guard()) {
                 traces.doubled.entry(file).or_default().extend(contents());
             }
@@ -142,7 +150,8 @@ impl Derivation<'_> {
 }
 
 fn store(state: &mut State, traces: Traces) {
-    let files: Vec<_> = traces.portions.keys().copied().collect();
+    let files: BTreeSet<_> = traces.portions.keys().chain(traces.doubled.keys()).copied().collect();
+    let files = Vec::from_iter(files);
     make_room(state, &files);
     let contents = &state.contents;
     for (file, portions) in traces.portions {

@@ -20,6 +20,7 @@
 //! | `later_runs` | files that await a schedule which shares them, or their shared folder's owner |
 //! | `parts`, `part_runs` | the parts of an archive that such runs, or downloads, take one by one |
 //! | `portion`, `lineage`, `part_copies` | the share of a file that a step's result stands for, and its deliveries |
+//! | `repeated_results` | results of a file without a guard that a resubmission has made again |
 //! | `other_runs` | files that several runs have at the same time |
 //! | `packed` | archives that a step has made of several guarded files |
 //! | `lost_originals` | originals that `afterwards` must deliver although their names are gone |
@@ -69,6 +70,7 @@ mod places;
 mod portion;
 mod recent_fetches;
 mod refusals;
+mod repeated_results;
 mod ruling;
 mod sender_entries;
 mod share_entries;
@@ -109,8 +111,11 @@ pub use downloads::depends_on_download;
 pub(crate) use downloads::{check_large_folder, follow_download, is_read_back, note_filing};
 pub(crate) use expiry::{EXAMINED_PER_TICK, expire};
 pub use fallbacks::is_finished_fallback;
+pub(crate) use fallbacks::{copies_after_failure, has_delivered_at};
 pub use flights::left_out;
-pub(crate) use flights::{doubt_flights, end_calls, forget_places, leave_out_for, note_arrivals, note_send_state};
+pub(crate) use flights::{
+    doubt_flights, end_calls, forget_places, leave_out_for, move_flights, note_arrivals, note_send_state,
+};
 pub(crate) use late::{LateFacts, LateStanding};
 pub(crate) use later_runs::{
     awaits_other_owner, awaits_owner, awaits_staging, gets_copies, has_gone_beyond_shares, is_awaited_at,
@@ -131,6 +136,7 @@ pub use places::arrived_elsewhere;
 pub(crate) use places::note_places;
 pub(crate) use recent_fetches::note_recent_fetch;
 pub(crate) use refusals::has_failed_to_send;
+pub(crate) use repeated_results::{is_doubled_without_guard, repeated_results};
 pub(crate) use sender_entries::{FolderEntries, SenderEntry};
 pub(crate) use shared_uploads::{
     is_release_outdated, note_readable_upload, note_unread_upload, unread_upload, unshared_upload,

@@ -150,8 +150,8 @@ impl Passage<'_> {
             || own.iter().any(|key| self.state.gate.has_inner_twin_in(key))
     }
 
-    fn times_before_run(&self, record: &DeliveryRecord) -> u32 {
-        if self.follows_fallback(record) { record.times } else { record.times_before(self.run.id) }
+    fn times_before_run(&self, recipient: &Recipient, record: &DeliveryRecord) -> u32 {
+        if self.follows_fallback(recipient, record) { record.times } else { record.times_before(self.run.id) }
     }
 
     /// Whether the recipient has got, or is about to get, this very portion. Any other objection may be a needless one.
@@ -177,7 +177,8 @@ impl Passage<'_> {
 impl PartCopies {
     pub(super) fn of(passage: &Passage<'_>, file: TransferId, recipient: &Recipient) -> Self {
         let gate = &passage.state.gate;
-        let before_run = gate.records_at(file, recipient).map(|record| passage.times_before_run(record)).sum();
+        let before_run =
+            gate.records_at(file, recipient).map(|record| passage.times_before_run(recipient, record)).sum();
         let mut leaving: BTreeMap<Portion, BTreeSet<u32>> = BTreeMap::new();
         for (at, flight) in gate.flights_of_file(file).filter(|(at, _)| **at == passage.key_at(at.position)) {
             for key in flight.records.iter().filter(|key| key.file == file && key.recipient == *recipient) {
@@ -208,7 +209,7 @@ impl PartCopies {
         *self.recorded.entry((range.start.clone(), range.end.clone())).or_insert_with(|| {
             let mut copies = RecordedCopies::default();
             for (_, record) in passage.state.gate.records_within(self.file, &self.recipient, range.clone()) {
-                let before_run = passage.times_before_run(record);
+                let before_run = passage.times_before_run(&self.recipient, record);
                 copies.before_run += before_run;
                 copies.by_step += if record.step == passage.index { record.times - before_run } else { 0 };
             }

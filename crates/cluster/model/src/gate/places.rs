@@ -161,7 +161,10 @@ fn has_begun(state: &State, event: EventId, step: u32) -> bool {
 fn owes_trigger(state: &State, event: &EventRecord, key: &FlightKey) -> bool {
     let files = state.runs.files().get(&event.id).map_or(1, Vec::len) as u32;
     let trigger = SendFollowUp::Trigger.position(key.position, files);
-    state.runs.open_step(event) == key.step
+    let is_passed = state.runs.run_failure(event.id).is_some() && key.step < event.next_step;
+    let is_open_fallback =
+        || super::copies_after_failure(event, key.step) && !is_passed && has_begun(state, event.id, key.step);
+    (state.runs.open_step(event) == key.step || is_open_fallback())
         && state.runs.deliveries(event.id, key.step).state_of(trigger) != DeliveryState::Delivered
 }
 

@@ -23,7 +23,7 @@ impl Portion {
         self.0.is_empty()
     }
 
-    fn is_signature(&self) -> bool {
+    pub(super) fn is_signature(&self) -> bool {
         self.0.first() == Some(&END)
     }
 

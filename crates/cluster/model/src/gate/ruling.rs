@@ -36,6 +36,7 @@ impl Ruling {
             ahead: BTreeMap::new(),
             counted: BTreeMap::new(),
             counted_twins: BTreeMap::new(),
+            other_forms: BTreeMap::new(),
             part_copies: BTreeMap::new(),
             searched_files: BTreeSet::new(),
             examined_origins: BTreeSet::new(),
@@ -62,6 +63,7 @@ pub(super) struct Judge<'a> {
     /// The recorded copies of files without a guard. An archive asks once for each of its entries.
     counted: BTreeMap<(TransferId, Recipient), u32>,
     counted_twins: BTreeMap<(TransferId, Recipient), u32>,
+    other_forms: BTreeMap<(TransferId, Recipient), u32>,
     part_copies: BTreeMap<(TransferId, Recipient), PartCopies>,
     /// The files and places whose flights have been looked at.
     searched_files: BTreeSet<(TransferId, Recipient)>,
@@ -150,6 +152,9 @@ impl Judge<'_> {
         let end = if standing.is_guarded { record.end } else { passage.end_of(record) };
         let is_same = match end {
             None => passage.handles_failure() && record.run == passage.run.id,
+            Some(RunEnd::Abandoned | RunEnd::Completed) if passage.handles_failure() => {
+                !standing.is_guarded && passage.is_bound_by_fallback(record)
+            }
             Some(RunEnd::Abandoned) => {
                 record.schedule.is_some() && record.schedule.as_ref() == passage.scheduled_work()
             }
@@ -320,8 +325,22 @@ impl Judge<'_> {
             return copies.or_insert_with(|| PartCopies::of(passage, file, recipient)).count(passage, position);
         }
 
+        let is_guarded = standing.is_guarded || passage.event.route.has_guard();
+        // Without a guard, an existing route may mean to send its failures to another folder of the same recipient.
+        let is_strict = passage.handles_failure() || state.parameters.asks_when_in_doubt();
+        let repeats_fallback = |record: &DeliveryRecord| {
+            passage.follows_fallback(recipient, record)
+                && (is_guarded || (is_strict && passage.is_bound_by_fallback(record)))
+        };
+        if !standing.is_guarded && super::copies_after_failure(passage.event, index) {
+            let count = self.copies_of_failure_step(position, file, recipient);
+            if count > 0 {
+                return count;
+            }
+        }
+
         let copies = |record: &DeliveryRecord| match standing.is_guarded {
-            _ if passage.follows_fallback(record) => record.times,
+            _ if repeats_fallback(record) => record.times,
             true if record.step == index => record.times,
             true => record.times_before(run.id),
             false if passage.end_of(record).is_some() && record.is_of_schedule(run) => record.times,
@@ -339,6 +358,16 @@ impl Judge<'_> {
         } else {
             self.recorded_copies(file, recipient, copies)
         }
+    }
+
+    /// The copies that this step has made at an earlier failure, if the run's file at `position` may be one of them.
+    fn copies_of_failure_step(&mut self, position: u32, file: TransferId, recipient: &Recipient) -> u32 {
+        let passage = self.passage;
+        let keys = passage.keys_at(position, file, recipient);
+        let own = keys.iter().filter_map(|key| passage.state.gate.deliveries.get(key));
+        let own: u32 = own.filter(|record| passage.is_bound_by_fallback(record)).map(|record| record.times).sum();
+        let others = self.other_forms.entry((file, recipient.clone()));
+        own + *others.or_insert_with(|| passage.copies_in_other_forms(file, recipient))
     }
 
     fn recorded_copies(

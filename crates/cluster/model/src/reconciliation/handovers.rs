@@ -81,6 +81,7 @@ impl<'a> DeliveringStep<'a> {
         }
         // Further names for a file's only contents are copies, and not parts.
         parts.retain(|file, _| divided.contains(file));
+        let repeated = gate::repeated_results(state, event, &self.files, &divided, listed.iter().map(|one| one.0));
         let named = Addressee::all_of(state, &event.account, step);
         let mut facts = Vec::new();
         let mut split = BTreeSet::new();
@@ -99,8 +100,11 @@ impl<'a> DeliveringStep<'a> {
                         Some(url) => gate::short_digest_of(url) ^ part.unwrap_or(0),
                         None => part.unwrap_or_else(|| gate::short_digest_of(file.path.as_str())),
                     };
-                    let is_own_twin =
-                        || gate::repeats_other_part(state, event, self.index, position, transfer, destination);
+                    let is_own_twin = || {
+                        repeated.contains(&position)
+                            || gate::is_doubled_without_guard(state, transfer, file.blob)
+                            || gate::repeats_other_part(state, event, self.index, position, transfer, destination)
+                    };
                     let twin = gate::delivered_twin(state, event, self.index, transfer, destination)
                         .or_else(|| (carried.len() > 1).then(|| state.gate.earlier_twin(transfer, is_carried))?);
                     if part.is_some() && split.insert(transfer) {

@@ -148,7 +148,6 @@ impl Reconciler {
         self.list_late_refusals(row, &facts, &ledger);
         self.list_unused_links(row, &ledger);
         self.list_owed_triggers(row, &ledger);
-        self.list_doubled_parts(row, &ledger);
         let contests = self.list_contests(row, &facts, &ledger);
         let is_counted = |one: &&Obligation<'_>| {
             // A needless delivery appears only if an earlier period has shown it as open.
@@ -293,17 +292,6 @@ impl Reconciler {
                 has_arrived: true,
                 ..self.exception(row, one, kind)
             });
-        }
-    }
-
-    fn list_doubled_parts(&mut self, row: &Transfer, ledger: &FileLedger<'_>) {
-        for (copy, one) in ledger.doubled_parts() {
-            if copy.at_ms >= self.scope.since_ms && self.scope.shows(one) {
-                let reason =
-                    "the file was resubmitted, and one run has delivered two of its parts with the same contents";
-                let exception = self.exception(row, one, ExceptionKind::DeliveredAgain);
-                self.list(Exception { at_ms: copy.at_ms, reason: reason.to_owned(), has_arrived: true, ..exception });
-            }
         }
     }
 

@@ -91,7 +91,7 @@ fn compare(state: &mut State, event: &EventRecord, news: TriggerNews, reason: &s
             let trigger = OwedTrigger { debtor, news, destination, reason: bounded(reason) };
             facts.push((Vec::from_iter(owed), FactKind::Trigger(Box::new(trigger))));
         }
-        // Failure steps that begin again have forgotten what they delivered before.
+        // Failure steps that begin again may not have reached the step that owes a trigger.
         facts.extend((!debtor.is_fallback).then(|| (others, debtor.end(TriggerNews::Settled))));
     }
     record(state, facts);

@@ -116,7 +116,7 @@ pub(crate) fn take_result(state: &mut State, node: NodeId, result: &WorkResult) 
         if state.runs.run_failure(event.id).is_some() {
             gate::end_calls(state, &event, u32::MAX, &result.end);
         }
-        return match end_failure_branch(state, result.event) {
+        return match end_failure_branch(state, result.event, u32::MAX) {
             Some(_) if await_failed_deliveries(state, result.event) => {}
             Some(reason) => bury_event(state, result.event, &reason),
             None => finish_event(state, result.event, EventEnd::Completed, None),

@@ -6,9 +6,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::Runs;
-use super::changes::{begin_failure_branch, end_failure_branch};
 use super::delivery_events::{add_delivery, route_of_delivery};
 use super::ends::finish_event;
+use super::failure_branch::{begin_failure_branch, end_failure_branch};
 use super::operations::revive_event;
 use super::run::{RunNotes, StepProgress};
 use crate::ids::EventId;
@@ -233,7 +233,7 @@ pub(crate) fn drop_held_fallback(state: &mut State, id: EventId) -> bool {
     let Some(run) = state.queue.events().get(&id).filter(is_needless).cloned() else { return false };
     let step = state.runs.open_step(&run);
     crate::holds::lift(state, &run, "no delivery is failed any more, so the remaining failure steps were dropped");
-    end_failure_branch(state, id);
+    end_failure_branch(state, id, run.next_step);
     revive_event(state, &run, step, None);
     await_failed_deliveries(state, id)
 }

@@ -12,7 +12,7 @@ use super::publish_step::came_after;
 use super::publishing::publish_files;
 use super::reservations::reservations;
 use super::results::{hold_result, release_results};
-use super::run::{RouteRun, RunChange, RunFailure, StepProgress, WorkFile};
+use super::run::{RouteRun, RunChange, StepProgress, WorkFile};
 use super::site_wait::change_at_site;
 use super::work_area::Placement;
 use super::work_area_changes::{conclude, remember_placements, remove_unless_copy, rename_in_work_area};
@@ -22,7 +22,7 @@ use crate::ids::{BlobId, EventId};
 use crate::legacy::{self, LegacyRunChange};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
-use crate::queue::{EventRecord, EventState, FileSubject};
+use crate::queue::{EventRecord, FileSubject};
 use crate::reconciliation::{self, Occasion};
 use crate::recovery::LateRun;
 use crate::routes::Step;
@@ -428,35 +428,6 @@ fn take_over(state: &mut State, event: &EventRecord, file: &FileSubject) -> Resu
         }
         _ => Ok(()),
     }
-}
-
-/// Continues with the route's failure steps. Returns `false` if it has none.
-pub(crate) fn begin_failure_branch(state: &mut State, id: EventId, reason: &str) -> bool {
-    let Some(event) = state.queue.events().get(&id) else { return false };
-    let Some(marker) = event.route.steps.iter().position(|step| *step == Step::OnFailure) else { return false };
-    let failure = RunFailure {
-        progress: state.runs.step_progress(id, event.next_step),
-        reason: reason.to_owned(),
-        attempt: event.attempt,
-    };
-    state.runs.update_run(id, |run| (run.progress, run.failure) = (StepProgress::default(), Some(failure)));
-    let since_ms = state.header.clock_ms;
-    state.queue.set_event_state(id, |event| {
-        event.next_step = marker as u32 + 1;
-        event.failures = 0;
-        event.lost_leases = 0;
-        event.state = EventState::Ready { since_ms };
-    });
-    true
-}
-
-/// Goes back to the failed step and returns its reason; `None` if the failure steps were not running.
-pub(crate) fn end_failure_branch(state: &mut State, id: EventId) -> Option<String> {
-    let RunFailure { progress, reason, .. } = state.runs.run_failure(id)?.clone();
-    state.runs.update_run(id, |run| (run.progress, run.failure) = (progress, None));
-    state.runs.forget_deliveries(id, progress.step + 1);
-    state.queue.return_to_step(id, progress.step);
-    Some(reason)
 }
 
 fn uses_own_files(event: &EventRecord, change: &RunChange) -> bool {

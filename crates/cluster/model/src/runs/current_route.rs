@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::changes::end_failure_branch;
+use super::failure_branch::{end_failure_branch, find_unfinished_sends};
 use super::operations::revive_event;
 use super::run::StepProgress;
 use crate::ids::TransferId;
@@ -37,7 +37,7 @@ fn moves_to_other_account(step: &Step, own: &AccountName) -> bool {
     settings["account"].as_str().is_some_and(|account| account != own.as_str())
 }
 
-fn setting_of(step: &Step, key: &str) -> serde_json::Value {
+pub(super) fn setting_of(step: &Step, key: &str) -> serde_json::Value {
     let Step::Action { kind: ActionKind::Send, settings } = step else { return serde_json::Value::Null };
     serde_json::from_str::<serde_json::Value>(settings).unwrap_or_default()[key].clone()
 }
@@ -118,7 +118,7 @@ pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -
     let first_number = corrected.map(|step| number_after_delivery(state, event, progress, step)).transpose()?.flatten();
     transfers::note_replaced_steps(state, event, route.steps.get(at..).unwrap_or_default());
     crate::reconciliation::note_corrected_step(state, event, current);
-    end_failure_branch(state, event.id);
+    end_failure_branch(state, event.id, event.next_step);
     if former != current && state.runs.rows.contains(&event.id) {
         // A different name pattern uses a different counter.
         let done = if is_same_step { progress.done } else { 0 };
@@ -126,6 +126,7 @@ pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -
     }
     crate::recovery::doubt_other_steps(state, event, &route);
     state.queue.set_event_state(event.id, |row| row.set_route(&route));
+    find_unfinished_sends(state, event.id);
     crate::reconciliation::note_plan(state, event.id, progress.step, crate::reconciliation::Occasion::NewRoute);
     revive_event(state, event, progress.step, None);
     Ok(())

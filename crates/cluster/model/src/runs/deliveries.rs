@@ -129,10 +129,9 @@ impl Runs {
             && self.deliveries(event.id, event.next_step).in_doubt().next().is_some()
     }
 
-    /// Drops the rows of the run's steps from `first_step` onwards.
-    pub(super) fn forget_deliveries(&mut self, event: EventId, first_step: u32) {
-        let rows = self.delivery_states.range((event, first_step)..=(event, u32::MAX));
-        for key in rows.map(|(key, _)| *key).collect::<Vec<_>>() {
+    pub(super) fn forget_deliveries(&mut self, event: EventId, is_over: impl Fn(u32) -> bool) {
+        let rows = self.delivery_states.range((event, 0)..=(event, u32::MAX));
+        for key in rows.map(|(key, _)| *key).filter(|(_, step)| is_over(*step)).collect::<Vec<_>>() {
             self.delivery_states.remove(&key);
         }
     }

@@ -8,6 +8,7 @@
 //! | `reservations` | the files that no other run may select |
 //! | `values`, `conditions` | the values that `read` has found, and the steps that `when` excludes |
 //! | `results` | the results of a step, until it ends |
+//! | `failure_branch` | the way into the steps after `on-failure`, and back |
 //! | `deliveries` | steps that have several files in flight |
 //! | `publishing` | files that go to receivers of their own, and start their routes |
 //! | `archive_members` | the files of an archive that get transfers of their own |
@@ -38,6 +39,7 @@ mod current_route;
 mod deliveries;
 mod delivery_events;
 mod ends;
+mod failure_branch;
 mod fetched;
 mod fetched_file;
 mod file_fault;
@@ -74,7 +76,7 @@ pub(crate) use branches::{
     Branches, await_deliveries, await_failed_deliveries, drop_held_fallback, note_dead_letter, note_end_of_delivery,
 };
 pub(crate) use branches::{awaits_other_site, needs_all_sites};
-pub(crate) use changes::{begin_failure_branch, end_failure_branch, reserve};
+pub(crate) use changes::reserve;
 pub use command::{ChangeRun, PublishFile, RunCommand};
 pub use conditions::skips_every_delivery;
 pub use current_route::is_current_route_of;
@@ -83,6 +85,7 @@ pub use deliveries::{DELIVERIES_MAX, Deliveries, DeliveryState, SendFollowUp};
 pub(crate) use deliveries::{report_deliveries, resolve_deliveries};
 pub(crate) use delivery_events::start_resend;
 pub(crate) use ends::{finish_event, finish_event_sparing};
+pub(crate) use failure_branch::{FailureWork, begin_failure_branch, end_failure_branch, has_finished_before};
 pub use fetched_file::FetchedFile;
 pub use file_fault::{FileFault, fails_after_delivery, file_fault};
 pub(crate) use lost_reports::record_spare_reports;

@@ -91,9 +91,10 @@ pub(crate) struct RunNotes {
     pub(crate) cut_offs_ms: Sparse<Vec<u64>>,
     /// The run repeats a transfer that had been processed.
     pub(crate) repeats_processed: bool,
+    pub(crate) failure_work: Sparse<Vec<super::FailureWork>>,
 }
 
-const _: () = assert!(size_of::<RunNotes>() <= 184);
+const _: () = assert!(size_of::<RunNotes>() <= 192);
 
 sparse_fields!(RunNotes);
 
@@ -226,6 +227,7 @@ impl Runs {
 
     pub fn step_progress(&self, event: EventId, step: u32) -> StepProgress {
         let noted = self.rows.get(&event).map(|run| run.progress).filter(|progress| progress.step == step);
+        let noted = noted.or_else(|| self.earlier_progress(event, step));
         noted.unwrap_or(StepProgress { step, ..StepProgress::default() })
     }
 

@@ -91,7 +91,8 @@ pub(super) fn give_up(state: &mut State, id: EventId, reason: &str) {
         crate::outcomes::note_trouble(state, &event, crate::outcomes::FileOutcome::Failed);
     }
     crate::reconciliation::note_owed_triggers(state, id, TransferState::FailedSubtransmission, reason);
-    match end_failure_branch(state, id) {
+    let reached = state.queue.events().get(&id).map_or(0, |event| event.next_step);
+    match end_failure_branch(state, id, reached) {
         Some(first) => bury_event(state, id, &both_reasons(&first, reason)),
         None if begin_failure_branch(state, id, reason) => {}
         None => bury_event(state, id, reason),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::changes::begin_failure_branch;
+use super::failure_branch::begin_failure_branch;
 use super::results::drop_results;
 use crate::contents::BlobRecord;
 use crate::files::{self, Arrival, FileRecord, Routing, WayIn};

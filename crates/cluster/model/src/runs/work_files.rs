@@ -111,7 +111,7 @@ pub(crate) fn forget_run(state: &mut State, event: EventId) {
         drop_work_files(state, event);
         state.runs.placements.remove(&event);
         state.runs.selecting.remove(&event);
-        state.runs.forget_deliveries(event, 0);
+        state.runs.forget_deliveries(event, |_| true);
         state.archive.forget_outgoing(event);
         as2::close_dispatches(state, event);
         state.runs.downloads.remove(&event);

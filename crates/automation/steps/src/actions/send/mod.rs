@@ -229,13 +229,8 @@ impl StepRun<'_> {
         }
         let delivered: Vec<_> = known.delivered().filter_map(|position| self.files.get(position as usize)).collect();
         if !delivered.is_empty() {
-            let is_for_failures = self.state().runs.run_failure(self.work.event.id).is_some();
-            let retry = if is_for_failures {
-                "After this run has failed, a retry begins the steps for failures anew"
-            } else {
-                "A retry skips these"
-            };
-            text += &format!("; already delivered: {}. {retry}", listed(delivered.iter().map(|one| &one.file.path)));
+            let names = listed(delivered.iter().map(|one| &one.file.path));
+            text += &format!("; already delivered: {names}. A retry skips these");
         }
         text
     }

@@ -8,13 +8,22 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use super::added::{Added, OptionWith};
 use super::tail::{WithTail, hash_tail};
 use crate::Hold;
-use crate::runs::{Branches, RouteRun, RunNotes, RunValues, StepProgress};
+use crate::runs::{Branches, FailureWork, RouteRun, RunNotes, RunValues, StepProgress};
 use crate::sparse::Sparse;
 
 /// The fields of [`RunNotes`] that the frozen layout lacks.
 #[derive(Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Tail {}
+struct Tail<'a> {
+    #[serde(default, skip_serializing_if = "crate::named::is_default")]
+    failure_work: Cow<'a, [FailureWork]>,
+}
+
+impl<'a> Tail<'a> {
+    fn of(notes: &'a RunNotes) -> Self {
+        Self { failure_work: Cow::Borrowed(&notes.failure_work) }
+    }
+}
 
 /// The fields that release 0.10 stores together.
 #[derive(Default, PartialEq, Hash, Serialize, Deserialize)]
@@ -72,7 +81,7 @@ impl Serialize for RunNotes {
         let Self { transfers, merged, row, reason, unreported, fault, selections, .. } = self;
         let additions = RunAdditions::of(self);
         let merged = Added::of(&additions).stored_with(merged);
-        let reason = WithTail::new::<_, S::Error>(Added(selections.get()).stored_with(reason), &Tail {})?;
+        let reason = WithTail::new::<_, S::Error>(Added(selections.get()).stored_with(reason), &Tail::of(self))?;
         (transfers, merged, Added::of(fault).stored_with(row), reason, unreported).serialize(serializer)
     }
 }
@@ -82,7 +91,7 @@ impl<'de> Deserialize<'de> for RunNotes {
         let (transfers, merged, row, reason, unreported) = Deserialize::deserialize(deserializer)?;
         let (merged, additions): (_, RunAdditions<'_>) = OptionWith::split_or_default(merged);
         let (row, fault) = OptionWith::split_or_default(row);
-        let (reason, Tail {}) = WithTail::split::<_, D::Error>(reason)?;
+        let (reason, Tail { failure_work }) = WithTail::split::<_, D::Error>(reason)?;
         let (reason, selections) = OptionWith::split(reason);
         Ok(Self {
             transfers,
@@ -98,6 +107,7 @@ impl<'de> Deserialize<'de> for RunNotes {
             branches: additions.branches.into_owned(),
             cut_offs_ms: Sparse::new(Some(additions.cut_offs_ms.into_owned())),
             repeats_processed: additions.repeats_processed,
+            failure_work: Sparse::new(Some(failure_work.into_owned())),
         })
     }
 }
@@ -107,6 +117,6 @@ impl Hash for RunNotes {
         let Self { transfers, merged, row, reason, unreported, fault, selections, .. } = self;
         (transfers, merged, row, reason, unreported).hash(hasher);
         (Added::of(fault), Added(selections.get()), Added::of(&RunAdditions::of(self))).hash(hasher);
-        hash_tail(&Tail {}, hasher);
+        hash_tail(&Tail::of(self), hasher);
     }
 }

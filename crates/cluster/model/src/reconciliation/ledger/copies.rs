@@ -1,7 +1,5 @@
 //! The copies that destinations have, or may have.
 
-use std::collections::BTreeSet;
-
 use super::{FileLedger, ReceiverCopy};
 use crate::reconciliation::addressee::Addressee;
 use crate::reconciliation::fact::{Affected, Decider, Fact, FactKind, Handover, Occasion, RefusedTwin};
@@ -227,23 +225,6 @@ impl<'a> FileLedger<'a> {
                 self.obligations[later.obligation].is_repetition &= later.count > 1;
             }
         }
-    }
-
-    /// The parts of a resubmitted file that equal another part of the same step. No fact tells which run has made a part.
-    pub(in crate::reconciliation) fn doubled_parts(&self) -> Vec<(&ReceiverCopy<'a>, &Obligation<'a>)> {
-        let resubmission = self.plans.iter().find(|plan| plan.occasion == Occasion::Resubmission);
-        let Some(resubmission) = resubmission else { return Vec::new() };
-        let mut seen = BTreeSet::new();
-        let mut doubled = Vec::new();
-        for copy in self.copies.iter().filter(|copy| copy.is_certain && copy.handover.run != resubmission.run) {
-            let Handover { run, id, destination, sha256, parts, .. } = copy.handover;
-            let one = &self.obligations[copy.obligation];
-            let is_selected_part = *parts > 1 && one.occasion == Occasion::Selection && !one.is_repetition;
-            if is_selected_part && !seen.insert((run, id.step, destination, sha256)) {
-                doubled.push((copy, one));
-            }
-        }
-        doubled
     }
 
     /// Whether a person's answer is the only proof of the file's earlier copies at this destination.

@@ -294,34 +294,66 @@ fn an_unguarded_archive_is_not_resubmitted_while_a_stopped_part_lies_elsewhere()
     assert!(refusal.to_string().contains("such as parked/0 of r0"), "{refusal}");
 }
 
-#[test]
-fn a_part_that_leaves_in_one_run_with_its_resubmitted_copy_is_a_repetition() {
+/// An unguarded archive has given two equal parts to a receiver, and has given them again after a resubmission.
+fn published_twice() -> State {
     let mut state = cluster([ActionKind::Decompress, ActionKind::Publish].map(action).into());
-    let selection = vec![action(ActionKind::Schedule), step(ActionKind::Select, r#""folder":"in""#), send()];
-    apply(&mut state, [account("r0"), route("r0", "file.scheduled.s", selection)]);
+    apply(&mut state, [account("r0")]);
     let incarnation = state.partners.accounts().get(&name("r0")).unwrap().incarnation();
-    let publish = |state: &mut State, id: EventId, blob: u128| {
-        propose(state, id, result("part", blob));
-        change(state, id, RunChange::ReleaseResults { inputs: Inputs::Left });
-        let path = path(&format!("in/{blob}"));
-        let file = PublishedFile { position: 0, account: name("r0"), incarnation, path, replaces: false };
-        propose(state, id, RunChange::Publish { files: vec![file], starts_route: false });
-        ended(state, id, WorkEnd::Done);
-    };
-    let first = arrives(&mut state, "all.zip", 1);
-    publish(&mut state, first, 2);
-    apply(&mut state, [crate::guards::resubmit(1)]);
-    let second = claimed(&mut state, 1, 1)[0];
-    publish(&mut state, second, 3);
+    let mut id = arrives(&mut state, "all.zip", 1);
+    // These blobs have the same digest.
+    for blobs in [[2, 258], [514, 770]] {
+        let mut files = Vec::new();
+        for (position, blob) in (0..).zip(blobs) {
+            propose(&mut state, id, result(&format!("part{position}"), blob));
+            let path = path(&format!("in/{blob}"));
+            files.push(PublishedFile { position, account: name("r0"), incarnation, path, replaces: false });
+        }
+        change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Left });
+        propose(&mut state, id, RunChange::Publish { files, starts_route: false });
+        ended(&mut state, id, WorkEnd::Done);
+        if blobs[0] == 2 {
+            apply(&mut state, [crate::guards::resubmit(1)]);
+            id = claimed(&mut state, 1, 1)[0];
+        }
+    }
+    state
+}
 
-    let run = select_parts(&mut state, "r0", &["in/2", "in/3"]);
-    send_file(&mut state, run, 0);
-    send_file(&mut state, run, 1);
-    ended(&mut state, run, WorkEnd::Done);
-    let destination = Some(Addressee::Site("site".to_owned()));
-    let mut reconciler = Reconciler::new(ReconciliationScope { until_ms: u64::MAX, destination, ..Default::default() });
-    reconciler.add(upload(&state));
-    assert!(reconciler.finish().has_repetitions());
+#[test]
+fn only_a_part_that_leaves_with_its_resubmitted_copy_is_a_repetition() {
+    let selections: [(&[&str], bool); 4] = [
+        (&["in/2", "in/258", "in/514", "in/770"], true),
+        (&["in/258", "in/770"], true),
+        (&["in/514", "in/770"], false),
+        (&["in/2", "in/770"], false),
+    ];
+    for (parts, is_repeated) in selections {
+        for packs in [false, true] {
+            let mut state = published_twice();
+            let mut steps = vec![action(ActionKind::Schedule), step(ActionKind::Select, r#""folder":"in""#)];
+            steps.extend(packs.then(|| action(ActionKind::Compress)).into_iter().chain([send()]));
+            apply(&mut state, [route("r0", "file.scheduled.s", steps)]);
+            let run = select_parts(&mut state, "r0", parts);
+            if packs {
+                let RunChange::HoldResult { mut result, holders } = result("out.zip", 9) else { unreachable!() };
+                result.account = name("r0");
+                propose(&mut state, run, RunChange::HoldResult { result, holders });
+                change(&mut state, run, RunChange::ReleaseResults { inputs: Inputs::Left });
+            }
+            for position in 0..if packs { 1 } else { parts.len() as u32 } {
+                assert_eq!(send_file(&mut state, run, position), Outcome::Done);
+            }
+            ended(&mut state, run, WorkEnd::Done);
+
+            let destination = Some(Addressee::Site("site".to_owned()));
+            let scope = ReconciliationScope { until_ms: u64::MAX, destination, ..Default::default() };
+            let mut reconciler = Reconciler::new(scope);
+            reconciler.add(upload(&state));
+            let day = reconciler.finish();
+            assert_eq!(day.has_repetitions(), is_repeated, "{parts:?}, {packs}");
+            assert_eq!(day.total.delivered_again.count, u64::from(is_repeated), "{parts:?}, {packs}");
+        }
+    }
 }
 
 #[test]
