@@ -52,9 +52,12 @@ pub struct TransferView {
     /// Such a delivery has failed, or has an unknown outcome.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_failed_delivery: bool,
-    /// A schedule has yet to deliver a part of this archive. `state` is `Processed`, or shows a rejection from before the archive was run again.
+    /// A schedule has yet to deliver a part of this archive. `state` is `Processed`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_waiting_parts: bool,
+    /// The archive has more parts than its record can name, so a schedule may have yet to deliver some. `state` is `Processed`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_untracked_parts: bool,
     /// A rejection elsewhere has stopped a part that the account has received, although `state` is `Processed`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_stopped_parts: bool,
@@ -204,7 +207,6 @@ impl TransferView {
     pub fn shown_state(&self) -> &str {
         let kind = UndeliveredKind::ALL.into_iter().find(|kind| self.undelivered.as_deref() == Some(kind.name()));
         match kind {
-            // The failure is that of a rejection from before the file was run again.
             _ if self.is_rejected && !self.delivered_to.is_empty() => "Rejected after a delivery",
             _ if self.state == TransferState::FailedSubtransmission.name() && !self.delivered_to.is_empty() => {
                 "Failed after a delivery"
@@ -218,6 +220,7 @@ impl TransferView {
             None if self.has_open_delivery => "Processed, delivery open",
             None if self.has_stopped_parts => "Processed, parts stopped",
             None if self.has_waiting_parts => "Processed, parts waiting",
+            None if self.has_untracked_parts => "Processed, parts not tracked",
             None => &self.state,
         }
     }

@@ -89,7 +89,7 @@ impl Tone for TransferView {
             "Processed" if self.has_failed_delivery => "bad",
             "Processed" if self.undelivered.is_some() || self.has_open_delivery || self.has_stopped_parts => "warn",
             "Processed" if self.awaits_run.is_some() || self.has_waiting_parts => "busy",
-            "Processed" if self.continued_by.is_some() => "",
+            "Processed" if self.continued_by.is_some() || self.has_untracked_parts => "",
             "Processed" => "ok",
             "Held" => "warn",
             "In progress" => "busy",

@@ -142,6 +142,20 @@ async fn an_archive_is_not_green_until_its_last_part_is_sent() {
 }
 
 #[actix_web::test]
+async fn an_archive_with_more_parts_than_its_record_names_is_not_green() {
+    let paths: Vec<_> = (0..200).map(|number| format!("in/{}{number}.xml", "long/".repeat(100))).collect();
+    let harness = distributed_as(&paths.iter().map(|path| ("bob", path.as_str())).collect::<Vec<_>>()).await;
+    let row = harness.log.state().transfer(TransferId(1)).unwrap().clone();
+    assert!(row.names().len() < paths.len());
+    for name in row.names() {
+        harness.log.apply(RemoveFile { account: account("bob"), path: name.path.clone(), expected: None }.into());
+    }
+    let page = Console::of(&harness, "root").await.read(FILE_PAGE).await;
+    assert!(page.contains("pill \">Processed, parts not tracked<"), "{page}");
+    harness.stop().await;
+}
+
+#[actix_web::test]
 async fn statistics_and_filters_treat_waiting_parts_like_a_file_that_awaits_a_run() {
     let harness = distributed().await;
     let root = Console::of(&harness, "root").await;

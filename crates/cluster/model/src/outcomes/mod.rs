@@ -43,7 +43,8 @@ pub use mails::{ClosingMail, NotifiedPerson, reported_transfers};
 pub(crate) use mails::{is_closing_mail, note_mail};
 pub(crate) use open_parts::check_no_stopped_copies;
 pub use open_parts::{
-    has_missed_receiver, has_refused_file, may_have_arrived, other_open_parts, stopped_parts, waiting_parts,
+    has_missed_receiver, has_refused_file, has_untracked_parts, may_have_arrived, other_open_parts, stopped_parts,
+    waiting_parts,
 };
 pub(crate) use receivers::{HANDOVERS_MAX, OnwardNews, OnwardWork};
 pub(crate) use settling::{settle, settle_soon};

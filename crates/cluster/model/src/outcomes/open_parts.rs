@@ -73,6 +73,15 @@ pub fn waiting_parts<'a>(state: &'a State, recorded: &'a Transfer) -> impl Itera
     may_wait.then(|| unsent_parts(state, row.id, Some(row))).into_iter().flatten()
 }
 
+/// Whether an archive has more parts than its row can name, and a schedule may have yet to deliver the others.
+pub fn has_untracked_parts(state: &State, row: &Transfer) -> bool {
+    let is_awaited = |one: &Receiver| routes::wait_for_run(state, &one.account, &one.path).is_some();
+    row.is_split()
+        && row.may_lack_names()
+        && (row.may_lack_receivers() || row.receivers().iter().any(is_awaited))
+        && state.gate.pieces_of(row.id).any(|piece| state.contents.has_contents(piece))
+}
+
 fn unsent_parts<'a>(state: &'a State, file: TransferId, row: Option<&'a Transfer>) -> impl Iterator<Item = WorkFile> {
     let progress_of = LazyCell::new(move || state.progress_by_row(file, row));
     stored_parts(state, file, row)

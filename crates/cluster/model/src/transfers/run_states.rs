@@ -170,20 +170,11 @@ pub(crate) fn spread_success(state: &mut State, event: &EventRecord) {
 fn forget_lifted_rejection(state: &mut State, event: &EventRecord) {
     let row = event.file().and_then(|file| state.transfers.get(&file.transfer));
     let Some(row) = row.filter(|row| !row.holds().is_empty() && !state.gate.is_refused(row.id)) else { return };
-    // The run of a rejected repetition leaves a record without a failure.
-    let is_repetition = |id: EventId| row.notes.runs.iter().any(|run| run.event == id && !run.state.is_failure());
-    let holds = row.holds().iter().filter(|hold| !is_repetition(hold.event));
-    let rejections = holds.filter_map(|hold| hold.decision.as_ref()).filter(|one| !one.is_release);
-    let periods: Vec<_> = rejections.filter_map(|one| Some(one.at_ms..=row.resubmitted_from(one.at_ms)?)).collect();
-
-    let mut notes = Vec::new();
-    for run in row.notes.runs.iter().filter(|run| run.is_over && run.state.is_failure() && run.event < event.id) {
-        if periods.iter().any(|period| period.contains(&run.since_ms)) {
-            // No route has an empty kind, so the other failures of the run's route stay.
-            let route = (run.route.0.clone(), String::new());
-            notes.push((vec![row.id], TransferNote::Completed { event: run.event, route }));
-        }
-    }
+    // No route has an empty kind, so the other failures of the run's route stay.
+    let forget =
+        |run: &OtherRun| TransferNote::Completed { event: run.event, route: (run.route.0.clone(), String::new()) };
+    let lifted = row.notes.runs.iter().filter(|run| row.has_lifted_rejection(run, event.id));
+    let notes = lifted.map(|run| (vec![row.id], forget(run))).collect();
     send_notes(state, notes);
 }
 

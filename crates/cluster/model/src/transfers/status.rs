@@ -92,7 +92,9 @@ impl Transfer {
             worst.state = TransferState::FailedSubtransmission;
             worst.failure = worst.failure.or(Some("the file is in the quarantine"));
         }
-        for run in &notes.runs {
+        let resubmission = event.filter(|_| state == TransferState::InProgress);
+        for run in notes.runs.iter().filter(|run| !resubmission.is_some_and(|own| self.has_lifted_rejection(run, own)))
+        {
             // At equal severity, a run that an operator can still retry takes precedence.
             if run.state.severity() + u8::from(!run.is_over) > worst.state.severity() && run.counts_beside(worst.state)
             {
@@ -110,6 +112,19 @@ impl Transfer {
             worst.failure = Some(LATE_REFUSAL);
         }
         worst
+    }
+
+    /// Whether a rejection has ended the run, and the `resubmission` has followed it.
+    pub(super) fn has_lifted_rejection(&self, run: &OtherRun, resubmission: EventId) -> bool {
+        if !run.is_over || !run.state.is_failure() || run.event >= resubmission {
+            return false;
+        }
+        // The run of a rejected repetition leaves a record without a failure.
+        let is_repetition = |id: EventId| self.notes.runs.iter().any(|run| run.event == id && !run.state.is_failure());
+        let holds = self.holds().iter().filter(|hold| !is_repetition(hold.event));
+        let rejections = holds.filter_map(|hold| hold.decision.as_ref()).filter(|one| !one.is_release);
+        let mut periods = rejections.filter_map(|one| Some(one.at_ms..=self.resubmitted_from(one.at_ms)?));
+        periods.any(|period| period.contains(&run.since_ms))
     }
 
     /// Whether the row represents a failed scheduled run that had no file. Its path names the schedule, and it has no contents.

@@ -29,6 +29,8 @@ fn run_again(state: &mut State) -> EventId {
 fn a_rejection_in_a_schedule_ends_with_the_success_of_a_resubmission() {
     let mut state = rejected_at_receiver();
     let id = run_again(&mut state);
+    assert_eq!(upload(&state).standing().state, TransferState::InProgress);
+    assert!(!upload(&state).is_shown_as_rejected());
     ended(&mut state, id, WorkEnd::Done);
     assert!(!upload(&state).is_rejected());
     assert_eq!(upload(&state).standing().state, TransferState::Processed);
