@@ -6,6 +6,7 @@ use askama::Template;
 use flotilla_api::sentences::setting_groups::GROUPS;
 use flotilla_routes::{AdvicePart, advice_parts, plain_reason, reason_parts};
 use jiff::Timestamp;
+use jiff::tz::TimeZone;
 use regex_lite::Regex;
 
 use crate::filters;
@@ -47,8 +48,9 @@ struct OriginalText<'a> {
     text: &'a str,
 }
 
-pub(super) fn with_times(text: &str) -> askama::Result<String> {
-    let mut html = String::new();
+/// Each piece of the text, with the time that follows it and whether that time has seconds.
+fn split_at_times(text: &str) -> Vec<(&str, Option<(Timestamp, bool)>)> {
+    let mut pieces = Vec::new();
     let mut rest = text;
     while (rest.contains(" UTC") || rest.contains('Z'))
         && let Some(found) = TIME.captures(rest).and_then(|groups| groups.get(1))
@@ -57,13 +59,34 @@ pub(super) fn with_times(text: &str) -> askama::Result<String> {
         let is_unquoted = before.matches('"').count().is_multiple_of(2);
         let at = found.as_str().replace(" UTC", "Z").parse::<Timestamp>().ok().filter(|_| is_unquoted);
         let end = if at.is_some() { found.start() } else { found.end() };
-        let timed = TimedText { text: &rest[..end], at }.render()?;
         let has_seconds = found.as_str().matches(':').count() > 1;
-        html += &if has_seconds { timed } else { timed.replace(":00 UTC</time>", " UTC</time>") };
+        pieces.push((&rest[..end], at.map(|at| (at, has_seconds))));
         rest = &rest[found.end()..];
     }
-    html += &TimedText { text: rest, at: None }.render()?;
+    pieces.push((rest, None));
+    pieces
+}
+
+pub(super) fn with_times(text: &str) -> askama::Result<String> {
+    let mut html = String::new();
+    for (text, time) in split_at_times(text) {
+        let timed = TimedText { text, at: time.map(|(at, _)| at) }.render()?;
+        html += &if matches!(time, Some((_, false))) { timed.replace(":00 UTC</time>", " UTC</time>") } else { timed };
+    }
     Ok(html)
+}
+
+/// Plain text for a report, which has a zone of its own.
+pub(super) fn in_zone(text: &str, zone: &TimeZone) -> String {
+    let mut shown = String::new();
+    for (text, time) in split_at_times(text) {
+        shown += text;
+        if let Some((at, has_seconds)) = time {
+            let format = if has_seconds { "%Y-%m-%d %H:%M:%S %Z" } else { "%Y-%m-%d %H:%M %Z" };
+            shown += &at.to_zoned_datetime(zone.clone()).strftime(format).to_string();
+        }
+    }
+    shown
 }
 
 /// The part of a message before its first time. An attribute cannot show a time in the zone of the page.
@@ -131,6 +154,15 @@ pub(super) fn original(text: &str) -> askama::Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn times_in_a_report_get_its_zone_unless_they_are_quoted() {
+        let text = "since 2027-01-01 23:45 UTC, the id \"of 2027-01-01 02:45 UTC \" passed 2027-01-01T02:45:06Z";
+        assert_eq!(
+            in_zone(text, &TimeZone::posix("CET-1").unwrap()),
+            "since 2027-01-02 00:45 CET, the id \"of 2027-01-01 02:45 UTC \" passed 2027-01-01 03:45:06 CET"
+        );
+    }
 
     #[test]
     fn times_and_commands_become_elements() {

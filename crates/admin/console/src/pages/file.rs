@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use actix_web::web;
 use askama::Template;
-use flotilla_api::{EventView, ResubmissionQuery, TransferView, to_ms};
+use flotilla_api::{DestinationView, EventView, ResubmissionQuery, TransferView, to_ms};
 use serde::Deserialize;
 
 use super::case::{CaseQuestion, CaseReader, CopyTable, PendingDecisions, StoryLine, decisions_about, story_of};
@@ -58,6 +58,20 @@ pub(super) struct FileCase {
 }
 
 impl FileCase {
+    const UNFOLDED_NAMES_MAX: usize = 10;
+
+    /// A resubmission repeats a destination, whose note would read the same.
+    fn distinct_destinations(&self) -> Vec<&DestinationView> {
+        let mut seen = BTreeSet::new();
+        let all = self.transfer.destinations.iter();
+        all.filter(|one| seen.insert((one.title(), &one.state, &one.paths, &one.reason, one.attempts))).collect()
+    }
+
+    /// An incomplete record would give a wrong number of names.
+    fn shows_paths(&self, destination: &DestinationView) -> bool {
+        !destination.paths.is_empty() && !self.copies.may_lack_names
+    }
+
     /// The same case without its buttons, for the page of a request.
     pub(super) async fn for_approver(visitor: &Visitor, frame: &Frame, id: u64) -> Result<Self, ApiError> {
         let case = read(visitor, frame, id).await?;

@@ -46,8 +46,10 @@ async fn show(visitor: Visitor, query: web::Query<ReconciliationQuery>) -> Answe
     let mut report =
         reconciliation::show(visitor.admin.clone(), visitor.read_of()?, web::Query(query.clone())).await?.into_inner();
     let frame = visitor.frame("Reconciliation", Section::Reconciliation);
+    let zone = report.period.zone();
     for exception in &mut report.exceptions {
-        exception.reason = exception.reason.as_deref().map(plain_reason);
+        exception.reason =
+            exception.reason.as_deref().map(|reason| crate::prose::in_zone(&plain_reason(reason), &zone));
         exception.account = frame.partner_name_at(&exception.account, exception.received_at);
         exception.destination = exception.destination.as_deref().map(|name| in_words(&frame, name, exception.at));
     }

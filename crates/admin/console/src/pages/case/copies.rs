@@ -27,7 +27,7 @@ pub(crate) struct CopyTable {
     stopped_parts: Vec<String>,
     /// The number of receiving accounts that the file's row keeps, if it may have had more.
     receivers_kept: Option<usize>,
-    may_lack_names: bool,
+    pub(crate) may_lack_names: bool,
 }
 
 struct CopyRow {

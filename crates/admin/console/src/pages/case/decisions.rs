@@ -1,4 +1,5 @@
-//! The people who have given up a delivery or settled an unknown outcome, as the reconciliation names them.
+//! The people who have given up a delivery or settled an unknown outcome, as the reconciliation names them, and a resubmission that
+//! is still running.
 
 use flotilla_api::{TransferView, from_ms};
 use flotilla_model::State;
@@ -15,6 +16,12 @@ pub(crate) fn decisions_about(state: &State, transfer: &TransferView, is_delegat
     reconciler.add(row);
 
     let mut lines = Vec::new();
+    let own_run = row.event.and_then(|id| state.queue.events().get(&id));
+    if let Some(run) =
+        own_run.filter(|run| row.holds().iter().any(|hold| hold.event < run.id && hold.since_ms <= run.created_ms))
+    {
+        lines.push(StoryLine::new(from_ms(run.created_ms), "", "Started again from the first step"));
+    }
     for one in reconciler.finish().exceptions {
         let Some(decider) = &one.decided else { continue };
         let (tone, lead, report) = match one.kind {
