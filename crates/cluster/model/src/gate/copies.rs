@@ -140,7 +140,7 @@ impl Gate {
     fn close_records(&mut self, file: TransferId, run: &EventRecord, end: RunEnd) {
         let forgets = end == RunEnd::Completed && !self.is_guarded(file);
         for (key, record) in self.records_of(file).map(|(key, row)| (key.clone(), row.clone())).collect::<Vec<_>>() {
-            if forgets && (record.is_of_schedule(run) || (record.is_fallback && run.file().is_none())) {
+            if forgets && record.is_of_schedule(run) {
                 self.deliveries.remove(&key);
             } else if record.run == run.id && record.end.is_none() {
                 self.deliveries.insert(key, DeliveryRecord { end: Some(end), ..record });
@@ -388,6 +388,9 @@ pub(crate) fn end_run(state: &mut State, event: &EventRecord, end: EventEnd) {
     for file in crate::transfers::transfers_of_run(state, event) {
         if !state.gate.standings.contains(&file) {
             continue;
+        }
+        if is_completed {
+            super::fallbacks::forget_fallbacks(state, event, file);
         }
         state.gate.close_records(file, event, if is_completed { RunEnd::Completed } else { RunEnd::Abandoned });
         // A run that only checks the file leaves its consents to the schedule that delivers it.

@@ -28,11 +28,9 @@ pub(super) fn is_failure_step(event: &EventRecord, step: u32) -> bool {
     event.route.steps.iter().take(step as usize).any(|step| *step == Step::OnFailure)
 }
 
-/// Whether each repetition of this failure step would leave another copy. Such a step records files without a guard too.
+/// Whether each repetition of this failure step could give its recipient another copy. Such a step records files without a guard too.
 pub(crate) fn copies_after_failure(event: &EventRecord, index: u32) -> bool {
-    let copies = |step: &Step| {
-        step.passes_file_on() && !step.is_move() && !matches!(step, Step::Webhook(_) | Step::Command { .. })
-    };
+    let copies = |step: &Step| step.passes_file_on() && !matches!(step, Step::Webhook(_) | Step::Command { .. });
     is_failure_step(event, index) && event.route.steps.get(index as usize).is_some_and(copies)
 }
 
@@ -56,6 +54,19 @@ fn may_go_to(state: &State, event: &EventRecord, index: u32, recipient: &Recipie
         (Addressee::Undecided, Recipient::Account(_)) => true,
         _ => Recipient::named_by(step).as_ref() == Some(recipient),
     })
+}
+
+/// Drops the failure steps' records of a file without a guard at the recipients of a schedule whose run has completed. The schedule
+/// may leave the file in its folder, and mean to deliver it again.
+pub(super) fn forget_fallbacks(state: &mut State, run: &EventRecord, file: TransferId) {
+    if run.file().is_some() || state.gate.is_guarded(file) {
+        return;
+    }
+    let is_served = |to: &Recipient| (0..run.route.steps.len() as u32).any(|step| may_go_to(state, run, step, to));
+    let records = state.gate.records_of(file).filter(|(key, record)| record.is_fallback && is_served(&key.recipient));
+    for key in records.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
+        state.gate.deliveries.remove(&key);
+    }
 }
 
 /// Whether a failure step records even the files that have failed before their guard. A retry may bring them past it.
@@ -88,7 +99,7 @@ pub fn is_finished_fallback(state: &State, event: &EventRecord, step: u32) -> bo
     is_failure_step(event, step)
         && (crate::runs::has_finished_before(state, event, step)
             || Passage::of(state, event, step)
-                .is_some_and(|passage| passage.may_be_report() && passage.has_run_before()))
+                .is_some_and(|passage| passage.may_be_report() && passage.is_under_guard() && passage.has_run_before()))
 }
 
 impl Passage<'_> {
@@ -142,6 +153,13 @@ impl Passage<'_> {
     /// schedule's next run is none.
     pub(super) fn is_bound_by_fallback(&self, record: &DeliveryRecord) -> bool {
         record.is_fallback && (record.run == self.run.id || self.scheduled_work().is_some())
+    }
+
+    /// The copies of the run's file at `position` that the same failure step has delivered for other runs.
+    pub(super) fn copies_by_other_runs(&self, file: TransferId, recipient: &Recipient, position: u32) -> u32 {
+        let keys = self.keys_at(position, file, recipient);
+        let records = keys.iter().filter_map(|key| self.state.gate.deliveries.get(key));
+        records.filter(|one| one.run != self.run.id && self.is_bound_by_fallback(one)).map(|one| one.times).sum()
     }
 
     /// The copies of a file without a guard that this failure step has delivered under names which the run no longer has.

@@ -245,8 +245,30 @@ pub(crate) fn note_arrivals(state: &mut State, event: &EventRecord, step: u32, p
     }
     let files = state.runs.files().get(&event.id).map_or(1, Vec::len) as u32;
     for position in positions.start..positions.end.min(files) {
+        note_arrival_at_all(state, event, step, position);
         note_send_state(state, event, step, position, DeliveryState::AwaitsOperator);
         land(state, event, FlightKey { event: event.id, step, position }, None);
+    }
+}
+
+/// Records a guarded file at all destinations of a step that a person has confirmed before it has started their deliveries.
+fn note_arrival_at_all(state: &mut State, event: &EventRecord, index: u32, position: u32) {
+    let Some(step) = event.route.steps.get(index as usize).filter(|step| step.has_several_destinations()) else {
+        return;
+    };
+    let mut files = transfers::carried_at(state, event, position);
+    files.retain(|file| state.gate.is_guarded(*file));
+    for (destination, _) in step.destinations() {
+        let recipient = Recipient::from(destination.for_partner(state, &event.account));
+        for &file in &files {
+            if state.gate.records_at(file, &recipient).any(|record| (record.run, record.step) == (event.id, index)) {
+                continue;
+            }
+            let record =
+                DeliveryRecord { times: 1, run: event.id, step: index, schedule: None, end: None, is_fallback: false };
+            state.gate.add_delivery(DeliveryKey::whole(file, recipient.clone(), 0), record);
+            state.gate.change_standing(file, |row| row.has_left = true);
+        }
     }
 }
 

@@ -97,6 +97,7 @@ pub(super) struct Passage<'a> {
     /// `None` unless the step is a `send`.
     pub(super) terms: Option<SendTerms>,
     scheduled_work: OnceCell<Option<ScheduledWork>>,
+    failure_target: OnceCell<String>,
     positions: OnceCell<BTreeMap<TransferId, Vec<u32>>>,
     pub(super) with_equal_results: OnceCell<BTreeSet<TransferId>>,
 }
@@ -139,6 +140,7 @@ impl<'a> Passage<'a> {
             files,
             terms,
             scheduled_work: OnceCell::new(),
+            failure_target: OnceCell::new(),
             positions: OnceCell::new(),
             with_equal_results: OnceCell::new(),
         };
@@ -216,8 +218,14 @@ impl<'a> Passage<'a> {
 
     /// Tells the names of one received file apart, and the steps of one route. Steps that deliver nothing may be added between two runs.
     pub(super) fn part_at(&self, position: u32) -> u64 {
+        let file = &self.files[position as usize].file;
+        // Without a guard, the failure steps may copy a file to several folders of one recipient, and a correction may reorder them.
+        if self.handles_failure() && !self.event.route.has_guard() && !self.state.gate.is_guarded(file.transfer) {
+            let target = self.failure_target.get_or_init(|| crate::runs::target_of(self.event, self.index));
+            return short_digest_of(&format!("{target}/{}", file.path));
+        }
         let earlier = self.event.route.steps[..self.index as usize].iter().filter(|step| step.is_delivery()).count();
-        part_of(earlier, &self.files[position as usize].file.path)
+        part_of(earlier, &file.path)
     }
 
     /// Whether a longer version of a file would bring its earlier lines again. A webhook only announces the file.

@@ -190,7 +190,10 @@ impl Judge<'_> {
             let is_later = other.run_id() > run.id || other_place.file.recorded() > place.file;
             let may_win = is_later || matches!(other.state, EventState::Leased(_));
             if other_place.has_trigger && owes_trigger(state, other, key) {
-                self.wait_for(other.id, "to send the trigger for its file of the same name");
+                // That run's failure steps may wait for a trigger that those of this run owe.
+                let has_failed = state.runs.run_failure(other.id).is_some() && !self.passage.handles_failure();
+                let advice = if has_failed { " (if it waits for this event too, cancel one of them)" } else { "" };
+                self.wait_for(other.id, &format!("to send the trigger for its file of the same name{advice}"));
             } else if place.replaces && flight.stage == FlightStage::Begun && may_win {
                 self.wait_for(other.id, "to finish its delivery under the same name");
             }

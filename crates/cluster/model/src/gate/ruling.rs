@@ -333,6 +333,10 @@ impl Judge<'_> {
                 && (is_guarded || (is_strict && passage.is_bound_by_fallback(record)))
         };
         if !standing.is_guarded && super::copies_after_failure(passage.event, index) {
+            // The step's own progress tells which files this run has sent.
+            if state.runs.earlier_progress(passage.event.id, index).is_some() {
+                return passage.copies_by_other_runs(file, recipient, position);
+            }
             let count = self.copies_of_failure_step(position, file, recipient);
             if count > 0 {
                 return count;

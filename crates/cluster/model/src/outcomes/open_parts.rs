@@ -75,10 +75,11 @@ pub fn waiting_parts<'a>(state: &'a State, recorded: &'a Transfer) -> impl Itera
 
 /// Whether an archive has more parts than its row can name, and a schedule may have yet to deliver the others.
 pub fn has_untracked_parts(state: &State, row: &Transfer) -> bool {
-    let is_awaited = |one: &Receiver| routes::wait_for_run(state, &one.account, &one.path).is_some();
+    let selects = |route: &Route| route.steps.iter().any(|step| step.kind() == "select");
+    let mut accounts = row.receivers().iter().map(|one| &one.account).chain([&row.account]);
     row.is_split()
         && row.may_lack_names()
-        && (row.may_lack_receivers() || row.receivers().iter().any(is_awaited))
+        && (row.may_lack_receivers() || accounts.any(|account| routes::all_routes_of(state, account).any(selects)))
         && state.gate.pieces_of(row.id).any(|piece| state.contents.has_contents(piece))
 }
 

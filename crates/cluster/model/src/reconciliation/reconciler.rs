@@ -190,6 +190,11 @@ impl Reconciler {
                 }
                 self.list(exception);
             }
+            if let Some(copy) = ledger.repeated_part_of(one).filter(|copy| copy.at_ms >= since_ms) {
+                let reason = "the delivery is unfinished, but has already repeated a part of the file".to_owned();
+                let exception = self.exception(row, one, ExceptionKind::DeliveredAgain);
+                self.list(Exception { at_ms: copy.at_ms, reason, has_arrived: true, is_partial: true, ..exception });
+            }
         }
         for (index, fact) in ledger.answers.iter().filter(|(_, fact)| fact.at_ms >= since_ms) {
             self.list_answer(row, &ledger.obligations[*index], fact);

@@ -331,7 +331,10 @@ impl Transfer {
                 });
                 late.sha256 = sent.unwrap_or(self.sha256);
             }
-            FactKind::Arrived(handover) | FactKind::Doubted(handover) => {
+            // A correction may have replaced the `send` that has left a name.
+            FactKind::Arrived(handover) | FactKind::Doubted(handover)
+                if matches!(handover.destination, Addressee::Site(_) | Addressee::Undecided) =>
+            {
                 for name in self.names() {
                     if let NameScope::Site { site, delivery, sent_ms: None } = &name.place
                         && *delivery == handover.id

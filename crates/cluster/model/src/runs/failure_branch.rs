@@ -41,24 +41,31 @@ impl Runs {
     }
 
     /// The progress of a `send` that an earlier failure has left unfinished.
-    pub(super) fn earlier_progress(&self, event: EventId, step: u32) -> Option<StepProgress> {
+    pub(crate) fn earlier_progress(&self, event: EventId, step: u32) -> Option<StepProgress> {
         self.failure_work(event).iter().filter_map(|one| one.progress).find(|progress| progress.step == step)
     }
 }
 
-/// The failure steps that copy files, each with its digest. A correction of a `send` may change its trigger and its commands.
+/// The place to which a failure step takes its files, whatever its position in the route. A correction of a `send` may change its
+/// trigger and its commands.
+pub(crate) fn target_of(event: &EventRecord, index: u32) -> String {
+    let settings_of = |step: &Step| match step.kind() {
+        "send" => ["site", "folder", "name"].map(|key| setting_of(step, key).to_string()).concat(),
+        _ => serde_json::to_string(step).unwrap_or_default(),
+    };
+    let steps = event.route.steps.iter().take(index as usize + 1).skip_while(|step| **step != Step::OnFailure);
+    let mut earlier: Vec<_> = steps.map(settings_of).collect();
+    let target = earlier.pop().unwrap_or_default();
+    let occurrence = earlier.iter().filter(|other| **other == target).count();
+    format!("{target} {occurrence}")
+}
+
+/// The failure steps that copy files, each with its digest.
 fn copying_steps(state: &State, event: &EventRecord) -> Vec<(u32, u64)> {
     let files = state.runs.work_files(event);
     let contents = Vec::from_iter(files.iter().map(|one| one.file.blob.0.to_string())).join(" ");
-    let digest_of = |step: &Step| {
-        let target = match step.kind() {
-            "send" => ["site", "folder", "name"].map(|key| setting_of(step, key).to_string()).concat(),
-            _ => serde_json::to_string(step).unwrap_or_default(),
-        };
-        gate::short_digest_of(&format!("{target} {contents}"))
-    };
-    let steps = (0..).zip(&event.route.steps).filter(|(index, _)| gate::copies_after_failure(event, *index));
-    steps.map(|(index, step)| (index, digest_of(step))).collect()
+    let steps = (0..event.route.steps.len() as u32).filter(|index| gate::copies_after_failure(event, *index));
+    steps.map(|index| (index, gate::short_digest_of(&format!("{} {contents}", target_of(event, index))))).collect()
 }
 
 /// Whether an earlier failure has taken this step to its end, with the same contents.

@@ -85,7 +85,9 @@ pub use deliveries::{DELIVERIES_MAX, Deliveries, DeliveryState, SendFollowUp};
 pub(crate) use deliveries::{report_deliveries, resolve_deliveries};
 pub(crate) use delivery_events::start_resend;
 pub(crate) use ends::{finish_event, finish_event_sparing};
-pub(crate) use failure_branch::{FailureWork, begin_failure_branch, end_failure_branch, has_finished_before};
+pub(crate) use failure_branch::{
+    FailureWork, begin_failure_branch, end_failure_branch, has_finished_before, target_of,
+};
 pub use fetched_file::FetchedFile;
 pub use file_fault::{FileFault, fails_after_delivery, file_fault};
 pub(crate) use lost_reports::record_spare_reports;

@@ -357,9 +357,11 @@ pub fn sites_despite_problem(state: &State, row: &Transfer) -> Vec<String> {
 
 /// The kinds of the destinations other than sites that have got the file. Their names may belong to another unit.
 fn other_receivers(row: &Transfer) -> impl Iterator<Item = String> {
-    let arrived = recorded_deliveries(row).into_iter().filter(|one| one.is_certain && !one.is_fallback);
+    let arrived = recorded_deliveries(row).into_iter().filter(|one| one.is_certain);
     let kinds = arrived.filter_map(|one| match one.destination {
         Addressee::Account(name) => (name != row.account.as_str()).then_some("another account"),
+        // A call after `on-failure` usually reports the failure.
+        Addressee::Webhook(_) | Addressee::Program(_) if one.is_fallback => None,
         Addressee::Webhook(_) => Some("a webhook"),
         Addressee::Program(_) => Some("a program"),
         Addressee::Links => Some("a link"),

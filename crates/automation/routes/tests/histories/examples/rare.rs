@@ -1,6 +1,6 @@
 //! Coincidences of several faults and decisions, which only one drawn history in many thousands has.
 
-use super::{LATE_FILES, PATH, PROMOTE, SAVE, twin, twin_with_other_name, world_of};
+use super::{LATE_FILES, PATH, PROMOTE, SAVE, TRUST, twin, twin_with_other_name, world_of};
 use crate::action::Action::{Administrator, AllSites, ClockJumps, NodeDies, Operator, Partner, Site, Work, WorkPartly};
 use crate::action::OperatorAction::{All, Disable, One, ReplaceSender, Request, Resend, Resubmit, RunSchedule};
 use crate::action::{
@@ -306,4 +306,33 @@ fn a_late_file_that_another_cluster_has_restored_is_not_shared_again() {
     let second = [Partner(PartnerAction::Upload(other)), incomplete, Work];
     let third = [back_by(WayBack::IsolatedCopy, Waiver::Guards), LATE_FILES];
     check(plain(Flow::SharedUploads), &[&first[..], &second, &third].concat());
+}
+
+#[test]
+fn a_confirmed_step_with_several_destinations_counts_against_a_twin() {
+    let lost = [twin(1), Operator(RunSchedule(North)), SAVE, Work, back_by(WayBack::CopiedDisks, Waiver::Nothing)];
+    let other = Upload { file: 2, sender: North, path: "in/b_7_x", contents: 1, way: Way::Direct };
+    let answer = [TRUST, Work, Operator(One(Verb::ItHappened, Target::Run(1)))];
+    let repetition = [Partner(PartnerAction::Upload(other)), Work, Operator(All(Verb::Release))];
+    check(plain(Flow::Batch), &[&lost[..], &answer, &repetition].concat());
+}
+
+#[test]
+fn the_delivery_of_a_run_that_the_old_site_has_restarted_is_explained() {
+    let common = [Site(Receiver::Host, Condition::Down), twin(1), Operator(RunSchedule(North)), Work, SAVE];
+    let old = [Operator(One(Verb::RetryFromStart, Target::Run(1))), Work];
+    let lost = [&common[..], &old, &[back_by(WayBack::ForcedPromotion, Waiver::Nothing)]].concat();
+    let answer = Operator(One(Verb::DoItAgain, Target::Delivery(1, Receiver::Host)));
+    for new in [&[LATE_FILES_WITHOUT_BASE][..], &[answer, LATE_FILES_WITHOUT_BASE]] {
+        check(plain(Flow::Batch), &[&lost[..], new].concat());
+    }
+}
+
+#[test]
+fn late_files_do_not_share_an_upload_whose_account_the_old_site_has_replaced() {
+    let old = [twin(1), SAVE, Operator(ReplaceSender(North)), Work, twin(2)];
+    let new = [back_by(WayBack::Restore, Waiver::Nothing), Action::HoursPass(24), LATE_FILES];
+    for has_lowest_limits in [false, true] {
+        check(Setup { has_lowest_limits, ..plain(Flow::SharedUploads) }, &[&old[..], &new].concat());
+    }
 }

@@ -1,8 +1,10 @@
 //! The copies that destinations have, or may have.
 
+use std::collections::BTreeSet;
+
 use super::{FileLedger, ReceiverCopy};
 use crate::reconciliation::addressee::Addressee;
-use crate::reconciliation::fact::{Affected, Decider, Fact, FactKind, Handover, Occasion, RefusedTwin};
+use crate::reconciliation::fact::{Affected, Decider, DeliveryPlan, Fact, FactKind, Handover, Occasion, RefusedTwin};
 use crate::reconciliation::obligation::{Discharge, Obligation};
 use crate::transfers::DeliveryId;
 
@@ -42,8 +44,14 @@ impl<'a> FileLedger<'a> {
         if let Some(index) = known.filter(is_usable) {
             return index;
         }
+        // Late files discard a delivery in favour of the one that the old site has made when it started the run again.
+        let is_replaced = |index: usize| {
+            let one = &self.obligations[index];
+            let is_restart = |plan: &&DeliveryPlan| plan.run == handover.run && plan.occasion == Occasion::Restart;
+            one.is_given_up() && one.decider.is_none() && !one.has_arrival && self.plans.iter().any(is_restart)
+        };
         // A step may find its receiver only now.
-        let is_planned = known.is_none() && (plan.is_some() || self.received_ms.is_none());
+        let is_planned = known.is_none_or(is_replaced) && (plan.is_some() || self.received_ms.is_none());
         let index = if is_planned && !handover.is_fallback {
             let index = self.claim(&handover.destination, work, at_ms);
             if plan.is_some_and(|plan| plan.occasion == Occasion::Resubmission) {
@@ -78,7 +86,16 @@ impl<'a> FileLedger<'a> {
             matches!(handover.destination, Addressee::Webhook(_)) || (self.is_split && occasion == Occasion::Selection);
         let is_same_part =
             |other: &Handover| other.sha256 == handover.sha256 && !matches!(other.destination, Addressee::Webhook(_));
+        // A schedule may unpack the file itself, and a later run then delivers the remaining parts.
+        let is_continued = |copy: &ReceiverCopy<'a>| {
+            handover.parts == copy.handover.parts
+                && handover.parts > 1
+                && handover.id.position != copy.handover.id.position
+                && matches!(occasion, Occasion::Selection | Occasion::Failure)
+                && !self.obligations[copy.obligation].is_delivered()
+        };
         let is_repeated = |copy: &&ReceiverCopy<'a>| {
+            let needs_same_source = needs_same_source || is_continued(copy);
             let is_of_run = copy.work.is_some_and(|(run, _)| run == handover.run);
             let is_other_branch =
                 copy.handover.is_fallback != handover.is_fallback && copy.handover.source == handover.source;
@@ -165,7 +182,7 @@ impl<'a> FileLedger<'a> {
         let arrived = self.copies.iter().filter(|copy| {
             copy.is_certain && copy.obligation == index && copy.work == Some((handover.run, handover.id.step))
         });
-        let is_whole = arrived.count() >= handover.parts as usize;
+        let is_whole = arrived.count() >= handover.parts as usize || self.completes_fallback(handover);
         let one = &mut self.obligations[index];
         // Late files have revealed the first delivery, or its end, after a person asked for this one or confirmed it.
         if was_never_opened && order.is_some() {
@@ -180,6 +197,25 @@ impl<'a> FileLedger<'a> {
             one.twin = one.twin.or(handover.twin);
             one.end = (is_whole || one.opened_ms.is_none()).then_some((fact.at_ms, Discharge::Delivered));
         }
+    }
+
+    /// Whether the failure steps have now delivered all parts, some of them at an earlier failure.
+    fn completes_fallback(&self, handover: &Handover) -> bool {
+        let is_open_part = |copy: &&ReceiverCopy<'a>| {
+            let Handover { is_fallback, destination, parts, .. } = copy.handover;
+            *is_fallback
+                && (destination, *parts) == (&handover.destination, handover.parts)
+                && copy.is_certain
+                && !self.obligations[copy.obligation].is_delivered()
+        };
+        let positions = || self.copies.iter().filter(is_open_part).map(|copy| copy.handover.id.position);
+        handover.is_fallback && BTreeSet::from_iter(positions()).len() >= handover.parts as usize
+    }
+
+    /// The latest copy with which this open delivery has already repeated a part.
+    pub(in crate::reconciliation) fn repeated_part_of(&self, one: &Obligation<'a>) -> Option<&ReceiverCopy<'a>> {
+        let is_own = |copy: &ReceiverCopy<'a>| std::ptr::eq(&self.obligations[copy.obligation], one);
+        self.copies.iter().rfind(|copy| one.is_open() && copy.is_certain && copy.count > 1 && is_own(copy))
     }
 
     pub(super) fn doubt(&mut self, fact: &'a Fact, handover: &'a Handover) {

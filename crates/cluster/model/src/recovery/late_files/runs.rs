@@ -71,13 +71,18 @@ impl<'a> Sites<'a> {
             return false;
         };
         let old = &self.old.state;
+        let has_lost_account = crate::partners::check_same_account(old, &new.account, new.created_ms).is_err();
         let was_lost = match old.transfer(own.transfer) {
             Some(row) => row.mark() == Some(&Undelivered::Gone),
+            None if has_lost_account => {
+                !old.gate.has_records(own.transfer) && crate::routes::passing_steps(&new.route.steps).next().is_none()
+            }
             None => old.gate.is_unsent(own.transfer) && crate::gate::unshared_upload(self.new, new).is_some(),
         };
-        // The restore removes only the name that the old cluster knew.
+        // The restore removes only the name that the old cluster knew, in an account that it still has.
         let is_renamed = !crate::runs::is_in_folder(self.new, &new.account, &own.path, own.blob);
-        was_lost && (is_renamed || self.new.runs.hold(new.id).is_some_and(|hold| hold.since_ms >= self.promoted_ms()))
+        let is_held = self.new.runs.hold(new.id).is_some_and(|hold| hold.since_ms >= self.promoted_ms());
+        was_lost && (is_renamed || has_lost_account || is_held)
     }
 
     /// Whether the old cluster's run waits for a delivery that the new cluster has ended. Nothing would wake that run here.

@@ -2,6 +2,7 @@
 
 use flotilla_model::runs::SendFollowUp;
 
+use super::later_runs::{remove, report};
 use super::*;
 
 fn with_trigger() -> Step {
@@ -16,6 +17,11 @@ fn without_guard(fallback: Step) -> Vec<Step> {
 fn fail(state: &mut State, id: EventId) {
     ended(state, id, failed());
     assert_eq!(claimed(state, 1, 1), [id]);
+}
+
+/// Finishes the mails of a link, which would be claimed before the run.
+fn send_mails(state: &mut State) {
+    claimed(state, 1, 10).into_iter().for_each(|mail| ended(state, mail, WorkEnd::Done));
 }
 
 fn send_trigger(state: &mut State, id: EventId) {
@@ -39,11 +45,15 @@ fn owing_trigger() -> (State, EventId) {
 fn a_file_without_a_guard_passes_each_copying_failure_step_once() {
     let publish = Step::Publish { account: name("b"), folder: String::new(), replaces: false };
     let copy = step(ActionKind::Copy, r#""account":"b""#);
-    for fallback in [send(), with_trigger(), publish, copy, action(ActionKind::Share)] {
+    let relocation = step(ActionKind::Move, r#""account":"b""#);
+    for fallback in [send(), with_trigger(), publish, copy, relocation, action(ActionKind::Share)] {
         let mut state = crate::links::cluster(without_guard(fallback.clone()));
-        let id = arrives(&mut state, "pay", 1);
+        let id = arrives(&mut state, "pay", 2);
         fail(&mut state, id);
         assert!(deliver(&mut state, id), "{fallback:?}");
+        send_mails(&mut state);
+        let row = state.transfer(event(&state, id).file().unwrap().transfer).unwrap();
+        assert_eq!(transfers::sites_despite_problem(&state, row).len(), 1, "{fallback:?}");
 
         retry(&mut state, id);
         fail(&mut state, id);
@@ -120,6 +130,60 @@ fn a_corrected_copy_reaches_its_new_account() {
 }
 
 #[test]
+fn a_link_to_a_corrected_address_is_not_skipped() {
+    let mut state = crate::links::cluster(without_guard(step(ActionKind::Share, r#""to":["an@example.org"]"#)));
+    let id = arrives(&mut state, "pay", 2);
+    fail(&mut state, id);
+    assert!(deliver(&mut state, id));
+    send_mails(&mut state);
+    fail_with(&mut state, id, &[step(ActionKind::Share, r#""to":["ann@example.org"]"#)]);
+    assert!(!gate::is_finished_fallback(&state, event(&state, id), 2));
+    assert!(!deliver(&mut state, id));
+    assert!(release(&mut state, id, 1) && deliver(&mut state, id));
+}
+
+#[test]
+fn two_failure_steps_may_copy_a_file_to_one_account() {
+    let copy = step(ActionKind::Copy, r#""account":"b""#);
+    let mut state = cluster([without_guard(copy.clone()), vec![copy]].concat());
+    let id = arrives(&mut state, "pay", 1);
+    fail(&mut state, id);
+    for target in ["x/pay", "y/pay"] {
+        assert!(!gate::is_finished_fallback(&state, event(&state, id), event(&state, id).next_step));
+        let place =
+            RunChange::Place { account: Some(name("b")), paths: vec![path(target)], moves: false, replaces: false };
+        change(&mut state, id, place);
+        assert!(state.file(&name("b"), &path(target)).is_some(), "{target}");
+    }
+}
+
+#[test]
+fn two_runs_that_wait_for_the_triggers_of_each_other_name_the_way_out() {
+    let mut state =
+        cluster(vec![step(ActionKind::Send, r#""site":"main","trigger":"go""#), Step::OnFailure, with_trigger()]);
+    let first = arrives(&mut state, "first", 1);
+    fail(&mut state, first);
+    send_file(&mut state, first, 0);
+    ended(&mut state, first, failed());
+
+    let second = arrives(&mut state, "second", 2);
+    propose(&mut state, second, RunChange::NameAtSite { site: "main".to_owned(), first: 0, paths: vec![path("x")] });
+    for reached in [DeliveryState::InDoubt, DeliveryState::Delivered] {
+        propose(&mut state, second, RunChange::Deliveries { files: vec![(0, reached)] });
+    }
+    fail(&mut state, second);
+    assert!(matches!(send_file(&mut state, second, 0), Outcome::Stopped { wait: Some(_) }));
+
+    retry(&mut state, first);
+    propose(&mut state, first, RunChange::NameAtSite { site: "main".to_owned(), first: 0, paths: vec![path("x")] });
+    let outcome = propose(&mut state, first, RunChange::Deliveries { files: vec![(0, DeliveryState::InDoubt)] });
+    assert!(
+        matches!(&outcome, Outcome::Stopped { wait: Some(reason) } if reason.contains("cancel one")),
+        "{outcome:?}"
+    );
+}
+
+#[test]
 fn a_failure_step_stays_finished_if_the_next_one_moves_the_file() {
     let mut state = cluster([without_guard(send()), vec![action(ActionKind::Move)]].concat());
     let id = arrives(&mut state, "pay", 1);
@@ -182,6 +246,56 @@ fn the_next_run_of_a_schedule_leaves_out_what_the_failure_steps_have_sent() {
     let id = super::many_receivers::select_part(&mut state, "a", "pay");
     fail(&mut state, id);
     assert!(deliver(&mut state, id));
+}
+
+/// A run of the schedule has unpacked two parts, and has failed.
+fn fail_with_parts(state: &mut State, blobs: [u128; 2]) -> EventId {
+    let id = super::many_receivers::select_part(state, "a", "pay");
+    for (part, blob) in ["p0", "p1"].into_iter().zip(blobs) {
+        let RunChange::HoldResult { mut result, holders } = result(part, blob) else { unreachable!() };
+        result.file.sha256 = Sha256([blob as u8; 32]);
+        propose(state, id, RunChange::HoldResult { result, holders });
+    }
+    change(state, id, RunChange::ReleaseResults { inputs: Inputs::Left });
+    fail(state, id);
+    id
+}
+
+/// Its failure step has sent only the first part.
+fn with_half_sent_parts() -> (State, EventId, Vec<Step>) {
+    let mut state = cluster(Vec::new());
+    let mut steps = [ActionKind::Schedule, ActionKind::Select, ActionKind::Decompress].map(action).to_vec();
+    steps.extend(without_guard(send()));
+    apply(&mut state, [stored("a", "pay", 1, 1), route("a", "file.scheduled.s", steps.clone())]);
+    let id = fail_with_parts(&mut state, [2, 3]);
+    send_file(&mut state, id, 0);
+    ended(&mut state, id, failed());
+    (state, id, steps)
+}
+
+#[test]
+fn the_next_run_completes_the_parts_of_a_failure_step() {
+    let (mut state, id, _) = with_half_sent_parts();
+    apply(&mut state, [operate(id, EventAction::Discard), remove("a", "p0"), remove("a", "p1")]);
+    let id = fail_with_parts(&mut state, [258, 259]);
+    assert_eq!([0, 1].map(|position| send_file(&mut state, id, position)), [STOPPED, Outcome::Done]);
+    ended(&mut state, id, WorkEnd::Done);
+
+    let day = report(&state);
+    let site = &day.destinations[&flotilla_model::reconciliation::Addressee::Site("site".to_owned())];
+    assert_eq!([site.delivered_once.count, site.still_open.count], [1, 0]);
+    assert!(!day.has_repetitions());
+}
+
+#[test]
+fn a_moved_failure_step_sends_its_remaining_parts() {
+    let (mut state, id, mut steps) = with_half_sent_parts();
+    steps.insert(5, step(ActionKind::Send, r#""site":"other""#));
+    apply(&mut state, [route("a", "file.scheduled.s", steps)]);
+    assert!(resume(&mut state, id, EventAction::RetryWithCurrentRoute));
+    fail(&mut state, id);
+    assert_eq!(Vec::from_iter(state.runs.deliveries(id, 6).delivered()), [0]);
+    assert!(!gate::is_closed(&state, event(&state, id), 6, state.clock_ms()));
 }
 
 #[test]

@@ -300,7 +300,7 @@ fn published_twice() -> State {
     apply(&mut state, [account("r0")]);
     let incarnation = state.partners.accounts().get(&name("r0")).unwrap().incarnation();
     let mut id = arrives(&mut state, "all.zip", 1);
-    // These blobs have the same digest.
+    // All results have the same digest.
     for blobs in [[2, 258], [514, 770]] {
         let mut files = Vec::new();
         for (position, blob) in (0..).zip(blobs) {
@@ -353,6 +353,22 @@ fn only_a_part_that_leaves_with_its_resubmitted_copy_is_a_repetition() {
             assert_eq!(day.has_repetitions(), is_repeated, "{parts:?}, {packs}");
             assert_eq!(day.total.delivered_again.count, u64::from(is_repeated), "{parts:?}, {packs}");
         }
+    }
+}
+
+#[test]
+fn a_repeated_part_is_listed_before_its_step_has_finished() {
+    let mut state = published_twice();
+    let steps = vec![action(ActionKind::Schedule), step(ActionKind::Select, r#""folder":"in""#), send()];
+    apply(&mut state, [route("r0", "file.scheduled.s", steps)]);
+    let run = select_parts(&mut state, "r0", &["in/2", "in/258", "in/514", "in/770"]);
+    for (position, is_repeated) in [(0, false), (1, false), (2, true)] {
+        send_file(&mut state, run, position);
+        let destination = Some(Addressee::Site("site".to_owned()));
+        let mut reconciler =
+            Reconciler::new(ReconciliationScope { until_ms: u64::MAX, destination, ..Default::default() });
+        reconciler.add(upload(&state));
+        assert_eq!(reconciler.finish().has_repetitions(), is_repeated, "{position}");
     }
 }
 

@@ -76,6 +76,21 @@ fn a_released_twin_is_delivered_again_by_every_kind_of_step() {
 }
 
 #[test]
+fn a_step_that_replaces_a_failed_send_is_no_delivery_to_its_site() {
+    let mut state = cluster(vec![send()]);
+    let id = arrives(&mut state, "pay", 1);
+    propose(&mut state, id, RunChange::NameAtSite { site: "site".to_owned(), first: 0, paths: vec![path("x")] });
+    ended(&mut state, id, failed());
+    let publish = Step::Publish { account: name("b"), folder: String::new(), replaces: false };
+    apply(&mut state, [route("a", "file.received", vec![publish])]);
+    assert!(resume(&mut state, id, EventAction::RetryWithCurrentRoute) && deliver(&mut state, id));
+
+    let day = so_far(&state);
+    let delivered = ["site", "account:b"].map(|to| day.destinations[&Addressee::parse(to)].delivered_once.count);
+    assert_eq!(delivered, [0, 1]);
+}
+
+#[test]
 fn a_past_day_keeps_its_figures_and_the_next_begins_with_its_open_files() {
     let mut state = cluster(guarded_with(send()));
     let first = payment(&mut state, 1);
