@@ -22,7 +22,7 @@ use crate::{gate, legacy};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct FailureWork {
-    /// Of the run's contents and the step's target. A corrected route may have the step in another place.
+    /// The digest of the run's contents and the step's target. A corrected route may have the step in another place.
     digest: u64,
     /// `None` once the step has finished.
     #[serde(default, skip_serializing_if = "is_default")]
