@@ -148,7 +148,8 @@ async fn an_archive_with_more_parts_than_its_record_names_is_not_green() {
     let row = harness.log.state().transfer(TransferId(1)).unwrap().clone();
     assert!(row.names().len() < paths.len());
     for name in row.names() {
-        harness.log.apply(RemoveFile { account: account("bob"), path: name.path.clone(), expected: None }.into());
+        let removal = RemoveFile { account: account("bob"), path: name.path.clone(), expected: None };
+        harness.log.apply(Command::from(removal));
     }
     let page = Console::of(&harness, "root").await.read(FILE_PAGE).await;
     assert!(page.contains("pill \">Processed, parts not tracked<"), "{page}");
