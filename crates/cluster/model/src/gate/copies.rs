@@ -232,7 +232,14 @@ pub(crate) fn note_late_refusal(state: &mut State, file: TransferId, site: &str,
     let run = copy.run;
     let refused = gate.records_of(file).filter(|(key, record)| key.recipient == site && copy.may_have(key, record));
     let records: Vec<_> = refused.map(|(key, record)| (key.clone(), record.clone())).collect();
-    let [(key, record)] = records.as_slice() else { return };
+    let [(key, record)] = records.as_slice() else {
+        // A failure step would leave the part out.
+        let own = gate.records_of(file).filter(|(key, one)| key.recipient == site && one.is_fallback && one.run == run);
+        for key in own.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
+            gate.deliveries.update(&key, |record| record.end = Some(RunEnd::InDoubt));
+        }
+        return;
+    };
     if record.times > 1 {
         // The remaining copies may be older than the record's run, which must not take one for its own.
         let end = record.end.or((record.run == run).then_some(RunEnd::InDoubt));

@@ -326,11 +326,10 @@ impl Judge<'_> {
         }
 
         let is_guarded = standing.is_guarded || passage.event.route.has_guard();
-        // Without a guard, an existing route may mean to send its failures to another folder of the same recipient.
-        let is_strict = passage.handles_failure() || state.parameters.asks_when_in_doubt();
+        // Without a guard, a route may mean to send its failures to another folder of the same recipient.
         let repeats_fallback = |record: &DeliveryRecord| {
             passage.follows_fallback(recipient, record)
-                && (is_guarded || (is_strict && passage.is_bound_by_fallback(record)))
+                && (is_guarded || (passage.handles_failure() && passage.is_bound_by_fallback(record)))
         };
         if !standing.is_guarded && super::copies_after_failure(passage.event, index) {
             // The step's own progress tells which files this run has sent.

@@ -86,11 +86,12 @@ impl<'a> FileLedger<'a> {
             matches!(handover.destination, Addressee::Webhook(_)) || (self.is_split && occasion == Occasion::Selection);
         let is_same_part =
             |other: &Handover| other.sha256 == handover.sha256 && !matches!(other.destination, Addressee::Webhook(_));
-        // A schedule may unpack the file itself, and a later run then delivers the remaining parts.
+        // A schedule may unpack the file itself, and a later run then delivers the remaining parts. The gate holds a run
+        // that has the earlier parts under new names.
         let is_continued = |copy: &ReceiverCopy<'a>| {
             handover.parts == copy.handover.parts
                 && handover.parts > 1
-                && handover.id.position != copy.handover.id.position
+                && (handover.id.position != copy.handover.id.position || !self.held_runs.contains(&handover.run))
                 && matches!(occasion, Occasion::Selection | Occasion::Failure)
                 && !self.obligations[copy.obligation].is_delivered()
         };
@@ -206,10 +207,11 @@ impl<'a> FileLedger<'a> {
             *is_fallback
                 && (destination, *parts) == (&handover.destination, handover.parts)
                 && copy.is_certain
+                && copy.count == 1
                 && !self.obligations[copy.obligation].is_delivered()
         };
-        let positions = || self.copies.iter().filter(is_open_part).map(|copy| copy.handover.id.position);
-        handover.is_fallback && BTreeSet::from_iter(positions()).len() >= handover.parts as usize
+        let sources = || self.copies.iter().filter(is_open_part).map(|copy| copy.handover.source);
+        handover.is_fallback && BTreeSet::from_iter(sources()).len() >= handover.parts as usize
     }
 
     /// The latest copy with which this open delivery has already repeated a part.

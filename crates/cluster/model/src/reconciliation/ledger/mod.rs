@@ -28,6 +28,7 @@ pub(super) struct FileLedger<'a> {
     own_run: Option<EventId>,
     /// The open runs of other accounts that have selected the file while it was open at the mailbox.
     collecting_runs: Vec<EventId>,
+    held_runs: Vec<EventId>,
     is_split: bool,
 }
 
@@ -87,6 +88,7 @@ impl<'a> FileLedger<'a> {
                 if status.phase == WorkPhase::Resumed {
                     self.note_release(fact, &status.affected);
                 }
+                self.held_runs.extend(status.affected.run().filter(|_| status.phase == WorkPhase::Held));
                 for one in self.obligations.iter_mut().filter(|one| one.is_among(&status.affected)) {
                     one.status = (status.phase != WorkPhase::Resumed).then_some((fact.at_ms, &**status));
                     one.credit(fact.by.as_deref());

@@ -71,7 +71,8 @@ impl<'a> Sites<'a> {
             return false;
         };
         let old = &self.old.state;
-        let has_lost_account = crate::partners::check_same_account(old, &new.account, new.created_ms).is_err();
+        let has_lost_account = !old.partners.accounts().contains(&new.account)
+            || crate::partners::check_same_account(old, &new.account, new.created_ms).is_err();
         let was_lost = match old.transfer(own.transfer) {
             Some(row) => row.mark() == Some(&Undelivered::Gone),
             None if has_lost_account => {

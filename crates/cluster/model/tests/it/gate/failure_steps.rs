@@ -288,6 +288,18 @@ fn the_next_run_completes_the_parts_of_a_failure_step() {
 }
 
 #[test]
+fn a_part_that_a_release_sends_under_a_new_name_is_a_repetition() {
+    let (mut state, id, _) = with_half_sent_parts();
+    apply(&mut state, [operate(id, EventAction::Discard)]);
+    // The first parts are still in the folder, so these get numbered names.
+    let id = fail_with_parts(&mut state, [4, 5]);
+    assert!(!deliver(&mut state, id));
+    assert!(release(&mut state, id, 1));
+    assert_eq!(send_file(&mut state, id, 0), Outcome::Done);
+    assert!(report(&state).has_repetitions());
+}
+
+#[test]
 fn a_moved_failure_step_sends_its_remaining_parts() {
     let (mut state, id, mut steps) = with_half_sent_parts();
     steps.insert(5, step(ActionKind::Send, r#""site":"other""#));
