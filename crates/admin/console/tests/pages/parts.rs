@@ -146,8 +146,9 @@ async fn an_archive_with_more_parts_than_its_record_names_is_not_green() {
     let paths: Vec<_> = (0..200).map(|number| format!("in/{}{number}.xml", "long/".repeat(100))).collect();
     let harness = distributed_as(&paths.iter().map(|path| ("bob", path.as_str())).collect::<Vec<_>>()).await;
     let row = harness.log.state().transfer(TransferId(1)).unwrap().clone();
-    assert!(row.names().len() < paths.len());
-    for name in row.names() {
+    let named: Vec<_> = row.names().iter().filter(|name| name.path.as_str().starts_with("in/")).collect();
+    assert!(named.len() < paths.len());
+    for name in named {
         let removal = RemoveFile { account: account("bob"), path: name.path.clone(), expected: None };
         harness.log.apply(Command::from(removal));
     }
