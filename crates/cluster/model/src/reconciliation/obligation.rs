@@ -81,10 +81,6 @@ impl<'a> Obligation<'a> {
         self.is_open() && self.work.is_none()
     }
 
-    pub(super) fn is_partial_fallback(&self) -> bool {
-        self.is_open() && self.occasion == Occasion::Failure && self.has_arrival
-    }
-
     pub(super) fn is_delivered(&self) -> bool {
         matches!(self.end, Some((_, Discharge::Delivered)))
     }

@@ -29,13 +29,6 @@ impl<'a> FileLedger<'a> {
     fn obligation_for(&mut self, handover: &'a Handover, is_double: bool, at_ms: u64) -> usize {
         let work = Some((handover.run, handover.id.step));
         let plan = self.plans.iter().rfind(|plan| plan.run == handover.run).copied();
-        // A correction may have moved an unfinished failure step.
-        let is_unfinished = |one: &Obligation<'a>| {
-            one.is_partial_fallback() && one.run() == Some(handover.run) && *one.destination == handover.destination
-        };
-        if let Some(index) = self.position(is_unfinished).filter(|_| handover.is_fallback) {
-            self.obligations[index].work = work;
-        }
         let known = self.position(|one| one.work == work && *one.destination == handover.destination);
         // One step may deliver the file in two archives. A finished delivery has no room for the second.
         let is_finished =

@@ -156,9 +156,7 @@ impl<'a> FileLedger<'a> {
         };
         let is_restart = plan.occasion == Occasion::Restart;
         for one in self.obligations.iter_mut().filter(|one| former.is_some() && one.run() == former) {
-            // A failure step continues with its remaining parts after a correction.
-            let is_continued = plan.occasion == Occasion::NewRoute && one.is_partial_fallback();
-            if (one.is_open() && !is_continued) || is_restart {
+            if one.is_open() || is_restart {
                 one.detach();
             }
         }

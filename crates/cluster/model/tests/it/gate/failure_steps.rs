@@ -307,15 +307,7 @@ fn a_moved_failure_step_sends_its_remaining_parts() {
     assert!(resume(&mut state, id, EventAction::RetryWithCurrentRoute));
     fail(&mut state, id);
     assert_eq!(Vec::from_iter(state.runs.deliveries(id, 6).delivered()), [0]);
-    for reached in [DeliveryState::InDoubt, DeliveryState::Delivered] {
-        let sent = RunChange::Deliveries { files: vec![(1, reached)] };
-        let Command::Runs(ChangeRun(command)) = change_of(&state, id, sent) else { unreachable!() };
-        assert_eq!(state.apply(&Command::Runs(ChangeRun(ChangeRun { step: 6, ..command }))), Ok(Outcome::Done));
-    }
-
-    let day = report(&state);
-    let site = &day.destinations[&flotilla_model::reconciliation::Addressee::Site("site".to_owned())];
-    assert_eq!([site.received.count, site.delivered_once.count], [1, 1]);
+    assert!(!gate::is_closed(&state, event(&state, id), 6, state.clock_ms()));
 }
 
 #[test]
