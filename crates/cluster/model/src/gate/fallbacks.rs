@@ -149,8 +149,8 @@ impl Passage<'_> {
         record.is_fallback && !self.step.is_move() && !is_of_this_pass()
     }
 
-    /// Whether the failure steps' record of a file without a guard counts against this run. A resubmission is a consent, and a
-    /// schedule's next run is none.
+    /// Whether the failure steps' record of a file without a guard counts against this run. A resubmission counts as a
+    /// consent, but a schedule's next run does not.
     pub(super) fn is_bound_by_fallback(&self, record: &DeliveryRecord) -> bool {
         record.is_fallback && (record.run == self.run.id || self.scheduled_work().is_some())
     }
@@ -162,7 +162,7 @@ impl Passage<'_> {
         records.filter(|one| one.run != self.run.id && self.is_bound_by_fallback(one)).map(|one| one.times).sum()
     }
 
-    /// The copies of a file without a guard that this failure step has delivered under names which the run no longer has.
+    /// The copies of a file without a guard that this failure step has delivered under names other than those of the run's files.
     pub(super) fn copies_in_other_forms(&self, file: TransferId, recipient: &Recipient) -> u32 {
         let positions = self.positions_of(file).iter();
         let present: BTreeSet<_> = positions.flat_map(|position| self.keys_at(*position, file, recipient)).collect();
