@@ -23,6 +23,7 @@ const EXPLAINED: &[(&str, &str)] = &[
         "h1::dispatcher: Internal server error: unexpected",
         "actix has failed the body of a client that hung up, and then decodes the rest of its buffer",
     ),
+    ("h1::dispatcher: stream error: Internal error", "actix repeats that error when it closes the connection"),
     ("this node's clock is wrong", "a fault shifted the clock"),
     ("failed actor=\"gmp-pool\"", "a removed node can no longer claim work"),
 ];
