@@ -182,14 +182,7 @@ fn records_of(state: &State, row: &Transfer) -> Vec<(DeliveryKey, DeliveryRecord
             DeliveryStatus::InProgress if is_in_doubt => Some(RunEnd::InDoubt),
             DeliveryStatus::InProgress | DeliveryStatus::Failed => continue,
         };
-        let record = DeliveryRecord {
-            times: 1,
-            run: run.unwrap_or(EventId(0)),
-            step: u32::MAX,
-            schedule: None,
-            end,
-            is_fallback: false,
-        };
+        let record = DeliveryRecord::once(run.unwrap_or(EventId(0)), u32::MAX, end);
         records.push((DeliveryKey::whole(row.id, delivery.destination.into(), part), record));
     }
     records

@@ -11,6 +11,7 @@ use super::objection::Objection;
 use super::part_copies::digest_of_portions;
 use super::passage::{Passage, Recipient, part_of};
 use super::portion::Portion;
+use super::target_folder::TargetFolder;
 use crate::ids::{EventId, TransferId};
 use crate::named::is_default;
 use crate::names::FilePath;
@@ -64,6 +65,9 @@ pub(super) struct DeliveryRecord {
     /// The step follows `on-failure`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) is_fallback: bool,
+    /// Only of such a step.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) folder: Option<TargetFolder>,
 }
 
 impl Hash for DeliveryRecord {
@@ -71,6 +75,9 @@ impl Hash for DeliveryRecord {
         (self.times, self.run, self.step, &self.schedule, self.end).hash(hasher);
         if self.is_fallback {
             self.is_fallback.hash(hasher);
+        }
+        if let Some(folder) = &self.folder {
+            folder.hash(hasher);
         }
     }
 }
@@ -94,6 +101,18 @@ pub(super) struct ScheduledWork {
 }
 
 impl DeliveryRecord {
+    /// One delivery by a normal step, without a schedule.
+    pub(super) fn once(run: EventId, step: u32, end: Option<RunEnd>) -> Self {
+        Self { times: 1, run, step, schedule: None, end, is_fallback: false, folder: None }
+    }
+
+    /// One delivery by the event's step.
+    pub(super) fn of_step(event: &EventRecord, step: u32, end: Option<RunEnd>) -> Self {
+        let is_fallback = super::fallbacks::is_failure_step(event, step);
+        let folder = event.route.steps.get(step as usize).filter(|_| is_fallback).and_then(TargetFolder::of);
+        Self { is_fallback, folder, ..Self::once(event.run_id(), step, end) }
+    }
+
     pub(super) fn is_of_schedule(&self, run: &EventRecord) -> bool {
         self.schedule.as_ref().is_some_and(|work| work.kind == run.kind.name())
     }
@@ -184,14 +203,7 @@ pub(crate) fn note_late_confirmation(state: &mut State, message: &crate::As2Disp
     }
     let recipient = Recipient::Site(message.sealed.partner.as_str().to_owned());
     // The record belongs to no run, so that it also stops the message's own.
-    let record = DeliveryRecord {
-        times: 1,
-        run: EventId(0),
-        step: message.delivery.step,
-        schedule: None,
-        end: Some(RunEnd::Abandoned),
-        is_fallback: false,
-    };
+    let record = DeliveryRecord::once(EventId(0), message.delivery.step, Some(RunEnd::Abandoned));
     let gate = &mut state.gate;
     for &file in &message.transfers {
         if gate.is_guarded(file) && (is_uncounted || gate.records_at(file, &recipient).next().is_none()) {

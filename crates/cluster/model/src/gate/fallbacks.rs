@@ -9,6 +9,7 @@ use super::objection::Objection;
 use super::passage::{Passage, Recipient};
 use super::ruling::Judge;
 use super::standing::Standing;
+use super::target_folder::TargetFolder;
 use crate::ids::{EventId, TransferId};
 use crate::queue::EventRecord;
 use crate::reconciliation::Addressee;
@@ -63,7 +64,10 @@ pub(super) fn forget_fallbacks(state: &mut State, run: &EventRecord, file: Trans
         return;
     }
     let is_served = |to: &Recipient| (0..run.route.steps.len() as u32).any(|step| may_go_to(state, run, step, to));
-    let records = state.gate.records_of(file).filter(|(key, record)| record.is_fallback && is_served(&key.recipient));
+    // A retry of another run still needs its records.
+    let is_over = |record: &DeliveryRecord| record.run == run.id || !state.queue.events().contains(&record.run);
+    let records = state.gate.records_of(file);
+    let records = records.filter(|(key, record)| record.is_fallback && is_over(record) && is_served(&key.recipient));
     for key in records.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
         state.gate.deliveries.remove(&key);
     }
@@ -137,7 +141,8 @@ impl Passage<'_> {
             )
     }
 
-    /// Whether a retry would bring the recipient a file that the failure steps have given it. A move leaves no second copy.
+    /// Whether a retry would bring the recipient a file that the failure steps have given it. A move to another folder leaves no
+    /// second copy.
     pub(super) fn follows_fallback(&self, recipient: &Recipient, record: &DeliveryRecord) -> bool {
         // Two failure steps may share a recipient, but a corrected route may have the same step in another place.
         let is_of_this_pass = || {
@@ -146,7 +151,14 @@ impl Passage<'_> {
                 && is_failure_step(self.event, record.step)
                 && (record.step == self.index || may_go_to(self.state, self.event, record.step, recipient))
         };
-        record.is_fallback && !self.step.is_move() && !is_of_this_pass()
+        record.is_fallback
+            && !is_of_this_pass()
+            && (!self.step.is_move() || (!self.handles_failure() && self.may_share_folder_with(record)))
+    }
+
+    pub(super) fn may_share_folder_with(&self, record: &DeliveryRecord) -> bool {
+        let folders = record.folder.as_ref().zip(TargetFolder::of(self.step));
+        folders.is_none_or(|(recorded, own)| !recorded.differs_from(&own))
     }
 
     /// Whether the failure steps' record of a file without a guard counts against this run. A resubmission counts as a

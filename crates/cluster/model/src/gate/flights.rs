@@ -182,11 +182,10 @@ fn void_withdrawal(state: &mut State, event: &EventRecord, step: u32, file: Tran
 pub(super) fn land(state: &mut State, event: &EventRecord, key: FlightKey, end: Option<RunEnd>) {
     let flight = state.gate.flights.get(&key).filter(|flight| flight.stage == FlightStage::Begun).cloned();
     let Some(Flight { records, schedule, place, recovery_ms, .. }) = flight else { return };
-    let is_fallback = is_failure_step(event, key.step);
-    if end.is_none() && !is_fallback {
+    let record = DeliveryRecord { schedule, ..DeliveryRecord::of_step(event, key.step, end) };
+    if end.is_none() && !record.is_fallback {
         records.iter().for_each(|one| void_withdrawal(state, event, key.step, one.file));
     }
-    let record = DeliveryRecord { times: 1, run: event.run_id(), step: key.step, schedule, end, is_fallback };
     records.into_iter().for_each(|one| state.gate.add_delivery(one, record.clone()));
     state.gate.flights.remove(&key);
     if let Some(place) = &place {
@@ -264,8 +263,7 @@ fn note_arrival_at_all(state: &mut State, event: &EventRecord, index: u32, posit
             if state.gate.records_at(file, &recipient).any(|record| (record.run, record.step) == (event.id, index)) {
                 continue;
             }
-            let record =
-                DeliveryRecord { times: 1, run: event.id, step: index, schedule: None, end: None, is_fallback: false };
+            let record = DeliveryRecord::once(event.id, index, None);
             state.gate.add_delivery(DeliveryKey::whole(file, recipient.clone(), 0), record);
             state.gate.change_standing(file, |row| row.has_left = true);
         }

@@ -101,11 +101,12 @@ impl Gate {
 
 /// The records that count a flight of the `old` site as a delivery with an unknown outcome, for as long as its run is not restored.
 fn provisional_records(old: &State, key: &FlightKey, flight: &Flight) -> Vec<(DeliveryKey, DeliveryRecord)> {
-    let run = old.queue.events().get(&key.event).map_or(key.event, |event| event.run_id());
-    let schedule = flight.schedule.clone();
-    let is_fallback =
-        old.queue.events().get(&key.event).is_some_and(|event| super::fallbacks::is_failure_step(event, key.step));
-    let record = DeliveryRecord { times: 1, run, step: key.step, schedule, end: Some(RunEnd::InDoubt), is_fallback };
+    let end = Some(RunEnd::InDoubt);
+    let record = match old.queue.events().get(&key.event) {
+        Some(event) => DeliveryRecord::of_step(event, key.step, end),
+        None => DeliveryRecord::once(key.event, key.step, end),
+    };
+    let record = DeliveryRecord { schedule: flight.schedule.clone(), ..record };
     let unrecorded = flight.records.iter().filter(|one| !old.gate.deliveries.contains(one));
     unrecorded.map(|one| (one.clone(), record.clone())).collect()
 }

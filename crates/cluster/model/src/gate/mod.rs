@@ -11,7 +11,7 @@
 //! | `uploads` | temporary files that a site may have collected |
 //! | `aliases` | sites that lead to the same folder |
 //! | `refusals` | failed sends of files without a guard |
-//! | `fallbacks` | the steps after `on-failure` |
+//! | `fallbacks`, `target_folder` | the steps after `on-failure`, and the folders that they have reached |
 //! | `archives` | duplicates among unpacked files, and the members of a rejected archive |
 //! | `share_entries` | steps that deliver by writing into a shared folder |
 //! | `sender_entries` | moves and copies into a shared folder by the sender itself |
@@ -78,6 +78,7 @@ mod shared_uploads;
 mod shares;
 pub(crate) mod snapshot;
 mod standing;
+mod target_folder;
 mod uploads;
 mod verdicts;
 

@@ -221,7 +221,7 @@ impl<'a> Passage<'a> {
         let file = &self.files[position as usize].file;
         // Without a guard, the failure steps may copy a file to several folders of one recipient, and a correction may reorder them.
         if self.handles_failure() && !self.event.route.has_guard() && !self.state.gate.is_guarded(file.transfer) {
-            let target = self.failure_target.get_or_init(|| crate::runs::target_of(self.event, self.index));
+            let target = self.failure_target.get_or_init(|| crate::runs::target_of(&self.event.route, self.index));
             return short_digest_of(&format!("{target}/{}", file.path));
         }
         let earlier = self.event.route.steps[..self.index as usize].iter().filter(|step| step.is_delivery()).count();

@@ -328,8 +328,9 @@ impl Judge<'_> {
         let is_guarded = standing.is_guarded || passage.event.route.has_guard();
         // Without a guard, a route may mean to send its failures to another folder of the same recipient.
         let repeats_fallback = |record: &DeliveryRecord| {
+            let is_same_target = || passage.handles_failure() || passage.may_share_folder_with(record);
             passage.follows_fallback(recipient, record)
-                && (is_guarded || (passage.handles_failure() && passage.is_bound_by_fallback(record)))
+                && (is_guarded || (passage.is_bound_by_fallback(record) && is_same_target()))
         };
         if !standing.is_guarded && super::copies_after_failure(passage.event, index) {
             // The step's own progress tells which files this run has sent.

@@ -94,7 +94,7 @@ pub(crate) fn note_readable_upload(state: &mut State, event: &EventRecord) {
     }
     let step = event.route.steps.len() as u32;
     let key = DeliveryKey::whole(file, Recipient::SharedFolder(digest), 0);
-    let record = DeliveryRecord { times: 1, run: event.id, step, schedule: None, end: None, is_fallback: false };
+    let record = DeliveryRecord::once(event.id, step, None);
     state.gate.add_delivery(key.clone(), record);
     state.gate.change_standing(file, |row| row.has_left = true);
     match repeated_file(state, event, &key) {

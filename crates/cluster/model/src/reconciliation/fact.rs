@@ -67,6 +67,7 @@ pub(super) enum FactKind {
     /// The download through a link that had ended is on record after all.
     LinkUsed,
     Trigger(Box<super::triggers::OwedTrigger>),
+    FailureStepsKept(Box<super::failure_steps::KeptFailureSteps>),
 }
 
 /// A change among the parts of an archive that later runs take one by one.

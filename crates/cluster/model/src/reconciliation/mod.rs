@@ -5,6 +5,7 @@
 //! | `fact`, `addressee` | the facts in a transfer's row, and their destinations |
 //! | `recording` | the way of a fact into its row, and the person behind it |
 //! | `plans`, `handovers`, `endings` | the facts of what is owed, what has arrived, and what has stopped |
+//! | `failure_steps` | the ends of deliveries after `on-failure`, and corrections of those steps |
 //! | `triggers` | files that have arrived without their trigger |
 //! | `values`, `amount` | the values that routes have read; exact sums |
 //! | `ledger`, `obligation` | the facts of one row, replayed up to a time |
@@ -30,6 +31,7 @@ mod endings;
 mod equation;
 mod exception;
 mod fact;
+mod failure_steps;
 mod gaps;
 mod handovers;
 mod hold_mails;
@@ -64,6 +66,7 @@ pub use equation::{Equation, SumKey, Tally};
 pub use exception::{Exception, ExceptionKind};
 pub use fact::Decider;
 pub(crate) use fact::{Contest, ContestKind, Fact, Occasion, PartNews};
+pub(crate) use failure_steps::{note_kept_failure_steps, note_sent_by_failure_step};
 pub use gaps::{RecordGap, RecordGapKind, gap_of_old_row, gaps_of_missing, old_stored_files, record_gaps};
 pub(crate) use handovers::{
     note_calls, note_denial, note_doubts, note_finished_files, note_links, note_publication, note_repeated_members,

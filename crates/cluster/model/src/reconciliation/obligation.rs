@@ -26,6 +26,8 @@ pub(super) struct Obligation<'a> {
     /// A receipt has refused a copy that a person had confirmed.
     pub(super) is_refused: bool,
     pub(super) is_repetition: bool,
+    /// The step follows `on-failure`.
+    pub(super) is_fallback: bool,
     /// The obligation only keeps the file open while a second route checks it.
     pub(super) is_recheck: bool,
     /// The destination is an account, and the end is that of its own work on the file.
@@ -62,6 +64,7 @@ impl<'a> Obligation<'a> {
             has_arrival: false,
             is_refused: false,
             is_repetition: false,
+            is_fallback: false,
             is_recheck: false,
             is_handed_on: false,
             twin: None,
@@ -79,6 +82,11 @@ impl<'a> Obligation<'a> {
 
     pub(super) fn is_waiting(&self) -> bool {
         self.is_open() && self.work.is_none()
+    }
+
+    /// Whether a failure step has delivered some parts of the file, and still owes others.
+    pub(super) fn is_partial_fallback(&self) -> bool {
+        self.is_open() && self.is_fallback && self.has_arrival
     }
 
     pub(super) fn is_delivered(&self) -> bool {

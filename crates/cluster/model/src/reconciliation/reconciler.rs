@@ -176,9 +176,8 @@ impl Reconciler {
             if let Some(kind) = one.exception_kind().filter(|_| !contests.iter().any(|contest| contest.overrules(one)))
             {
                 let has_lost_part = kind == ExceptionKind::Deleted && row.mark() == Some(&Undelivered::PartGone);
-                let is_partial = (one.has_arrival && !has_got_whole_file(&ledger, one.destination))
-                    || has_lost_part
-                    || one.is_handed_on;
+                let is_partial =
+                    (one.has_arrival && !is_made_up_for(&ledger, one)) || has_lost_part || one.is_handed_on;
                 let mut exception = Exception { has_arrived, is_partial, ..self.exception(row, one, kind) };
                 if is_stopped_repetition(&ledger, one) {
                     exception.reason.push_str("; this was a repetition, and the destination has the file");
@@ -392,6 +391,12 @@ impl Reconciler {
 
 fn has_got_whole_file(ledger: &FileLedger<'_>, destination: &Addressee) -> bool {
     ledger.obligations.iter().any(|one| one.destination == destination && one.is_delivered() && one.has_arrival)
+}
+
+/// Whether another delivery has done the work of this unfinished one. A failure step only stands in for the other destinations.
+fn is_made_up_for(ledger: &FileLedger<'_>, one: &Obligation<'_>) -> bool {
+    has_got_whole_file(ledger, one.destination)
+        || (one.is_fallback && ledger.obligations.iter().any(|other| has_got_whole_file(ledger, other.destination)))
 }
 
 fn is_stopped_repetition(ledger: &FileLedger<'_>, one: &Obligation<'_>) -> bool {

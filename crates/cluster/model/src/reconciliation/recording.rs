@@ -246,6 +246,10 @@ impl Transfer {
             FactKind::LinkUnused => self.facts().len() < FACTS_MAX / 2,
             FactKind::LinkUsed => self.unused_links(u64::MAX).next().is_some(),
             FactKind::Trigger(new) => self.is_trigger_news(new),
+            FactKind::FailureStepsKept(kept) => self.facts().iter().any(|known| match &known.kind {
+                FactKind::Arrived(one) | FactKind::Doubted(one) => one.is_fallback && one.run == kept.run,
+                _ => false,
+            }),
             FactKind::Onward(work) => self.news_of(work) != Some(work.news),
             FactKind::Split | FactKind::Contested(_) => self.facts().iter().all(|known| known.kind != fact.kind),
             FactKind::Read(new) => {

@@ -172,6 +172,7 @@ impl Transfer {
                 },
                 FactKind::TwinRefused(refused) => keeps(Some(refused.run)),
                 FactKind::Trigger(trigger) => keeps(Some(trigger.debtor.run)),
+                FactKind::FailureStepsKept(kept) => keeps(Some(kept.run)),
                 FactKind::HoldMail(mail) => keeps(Some(mail.run)),
                 FactKind::Contested(contest) => keeps(Some(contest.run)),
                 FactKind::Onward(work) => keeps(Some(work.run)) && !is_hidden(&work.receiver),

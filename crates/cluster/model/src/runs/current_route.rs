@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::failure_branch::{end_failure_branch, find_unfinished_sends};
+use super::failure_branch::{end_failure_branch, find_unfinished_sends, note_corrected_failure_steps};
 use super::operations::revive_event;
 use super::run::StepProgress;
 use crate::ids::TransferId;
@@ -124,6 +124,7 @@ pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -
         let done = if is_same_step { progress.done } else { 0 };
         state.runs.set_progress(event.id, StepProgress { step: progress.step, done, is_in_doubt: false, first_number });
     }
+    note_corrected_failure_steps(state, event, &route);
     crate::recovery::doubt_other_steps(state, event, &route);
     state.queue.set_event_state(event.id, |row| row.set_route(&route));
     find_unfinished_sends(state, event.id);

@@ -14,9 +14,9 @@ use super::run::{RunFailure, StepProgress};
 use crate::ids::EventId;
 use crate::named::is_default;
 use crate::queue::{EventRecord, EventState};
-use crate::routes::Step;
+use crate::routes::{Route, Step};
 use crate::state::State;
-use crate::{gate, legacy};
+use crate::{gate, legacy, reconciliation};
 
 /// The work that a copying step has done at an earlier failure of its run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,16 +48,33 @@ impl Runs {
 
 /// The place to which a failure step takes its files, whatever its position in the route. A correction of a `send` may change its
 /// trigger and its commands.
-pub(crate) fn target_of(event: &EventRecord, index: u32) -> String {
+pub(crate) fn target_of(route: &Route, index: u32) -> String {
     let settings_of = |step: &Step| match step.kind() {
         "send" => ["site", "folder", "name"].map(|key| setting_of(step, key).to_string()).concat(),
         _ => serde_json::to_string(step).unwrap_or_default(),
     };
-    let steps = event.route.steps.iter().take(index as usize + 1).skip_while(|step| **step != Step::OnFailure);
+    let steps = route.steps.iter().take(index as usize + 1).skip_while(|step| **step != Step::OnFailure);
     let mut earlier: Vec<_> = steps.map(settings_of).collect();
     let target = earlier.pop().unwrap_or_default();
     let occurrence = earlier.iter().filter(|other| **other == target).count();
     format!("{target} {occurrence}")
+}
+
+/// The failure steps that deliver, each with its target.
+fn targets_of(route: &Route) -> Vec<(u32, String)> {
+    let steps = (0..).zip(&route.steps).skip_while(|(_, step)| **step != Step::OnFailure);
+    steps.filter(|(_, step)| step.passes_file_on()).map(|(index, _)| (index, target_of(route, index))).collect()
+}
+
+/// Records where the failure steps of the event are in its `corrected` route, unless all keep their places.
+pub(super) fn note_corrected_failure_steps(state: &mut State, event: &EventRecord, corrected: &Route) {
+    let former = targets_of(&event.route);
+    let present = targets_of(corrected);
+    if former.iter().any(|step| !present.contains(step)) {
+        let place_of = |target: &String| present.iter().find(|(_, other)| other == target).map(|(index, _)| *index);
+        let kept = former.iter().filter_map(|(index, target)| Some((*index, place_of(target)?))).collect();
+        reconciliation::note_kept_failure_steps(state, event, kept);
+    }
 }
 
 /// The failure steps that copy files, each with its digest.
@@ -65,7 +82,9 @@ fn copying_steps(state: &State, event: &EventRecord) -> Vec<(u32, u64)> {
     let files = state.runs.work_files(event);
     let contents = Vec::from_iter(files.iter().map(|one| one.file.blob.0.to_string())).join(" ");
     let steps = (0..event.route.steps.len() as u32).filter(|index| gate::copies_after_failure(event, *index));
-    steps.map(|index| (index, gate::short_digest_of(&format!("{} {contents}", target_of(event, index))))).collect()
+    steps
+        .map(|index| (index, gate::short_digest_of(&format!("{} {contents}", target_of(&event.route, index)))))
+        .collect()
 }
 
 /// Whether an earlier failure has taken this step to its end, with the same contents.
@@ -121,10 +140,19 @@ pub(super) fn find_unfinished_sends(state: &mut State, id: EventId) {
     state.runs.set_failure_work(id, work);
 }
 
+/// Whether the worker passes over the steps that deliver, although they have not finished.
+fn has_quarantined_file(state: &State, event: &EventRecord) -> bool {
+    state.runs.work_files(event).iter().any(|one| state.contents.is_held(one.file.blob))
+}
+
 /// Adds the work of the failure steps up to the one that they have `reached`.
 fn work_until(state: &State, event: &EventRecord, reached: u32) -> Vec<FailureWork> {
     let mut work = state.runs.failure_work(event.id).to_vec();
+    let may_have_skipped = has_quarantined_file(state, event);
     for (step, digest) in copying_steps(state, event) {
+        if may_have_skipped && work.iter().any(|one| one.digest == digest && one.progress.is_some()) {
+            continue;
+        }
         let has_begun = state.runs.deliveries(event.id, step) != Deliveries::default();
         // A worker skips some steps, for example for a file in the quarantine.
         let has_worked = || work.iter().any(|one| one.digest == digest) || gate::has_delivered_at(state, event, step);
@@ -145,8 +173,14 @@ fn work_until(state: &State, event: &EventRecord, reached: u32) -> Vec<FailureWo
 /// that has not finished.
 pub(crate) fn end_failure_branch(state: &mut State, id: EventId, reached: u32) -> Option<String> {
     let RunFailure { progress, reason, .. } = state.runs.run_failure(id)?.clone();
-    let event = state.queue.events().get(&id).filter(|_| legacy::has_gate(state));
-    let work = event.map(|event| work_until(state, event, reached)).unwrap_or_default();
+    let event = state.queue.events().get(&id).filter(|_| legacy::has_gate(state)).cloned();
+    let work = event.as_ref().map(|event| work_until(state, event, reached)).unwrap_or_default();
+    if let Some(event) = &event {
+        let may_have_skipped = has_quarantined_file(state, event);
+        for (step, _) in targets_of(&event.route).into_iter().filter(|(step, _)| *step <= reached) {
+            reconciliation::note_sent_by_failure_step(state, event, step, step < reached && !may_have_skipped);
+        }
+    }
     let unfinished: Vec<_> = work.iter().filter_map(|one| Some(one.progress?.step)).collect();
     state.runs.forget_deliveries(id, |step| step > progress.step && !unfinished.contains(&step));
     state.runs.set_failure_work(id, work);

@@ -1,6 +1,7 @@
 //! The effect of an end on the obligations that it names.
 
 use super::FileLedger;
+use super::failure_steps::{UNFINISHED, overlooks_failure_step};
 use crate::reconciliation::addressee::Addressee;
 use crate::reconciliation::endings::CLEARED;
 use crate::reconciliation::fact::{Affected, Closure, ClosureKind, Fact, Occasion};
@@ -67,6 +68,9 @@ impl<'a> FileLedger<'a> {
     }
 
     fn discharge_of(&self, one: &Obligation<'a>, closure: &'a Closure) -> Discharge<'a> {
+        if one.is_partial_fallback() && overlooks_failure_step(closure) {
+            return UNFINISHED;
+        }
         if !closure.kind.is_completion() {
             return Discharge::Ended(closure.kind, &closure.reason);
         }

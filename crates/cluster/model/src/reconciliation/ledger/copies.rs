@@ -13,6 +13,13 @@ impl ReceiverCopy<'_> {
         !self.is_certain && self.work.is_some() && self.handover.id == id
     }
 
+    /// Whether `other` is the same file of the same step, which a correction may have moved.
+    fn has_place_of(&self, other: &Handover) -> bool {
+        self.work == Some((other.run, other.id.step))
+            && self.handover.id.event == other.id.event
+            && self.handover.id.position == other.id.position
+    }
+
     /// Whether the step of `other` has already delivered the whole file under another name.
     fn is_other_name_of(&self, other: &Handover) -> bool {
         self.is_certain
@@ -63,7 +70,7 @@ impl<'a> FileLedger<'a> {
             let occasion =
                 if is_second_name && !handover.is_fallback { Occasion::Selection } else { Occasion::Failure };
             let new = Obligation::new(&handover.destination, opened_ms);
-            self.obligations.push(Obligation { work, occasion, ..new });
+            self.obligations.push(Obligation { work, occasion, is_fallback: handover.is_fallback, ..new });
             self.obligations.len() - 1
         };
         self.obligations[index].account = plan.and_then(|plan| plan.account.as_ref());
@@ -100,7 +107,7 @@ impl<'a> FileLedger<'a> {
             let is_of_run = copy.work.is_some_and(|(run, _)| run == handover.run);
             let is_other_branch =
                 copy.handover.is_fallback != handover.is_fallback && copy.handover.source == handover.source;
-            (!is_of_run || is_other_branch || copy.handover.id == handover.id)
+            (!is_of_run || is_other_branch || copy.has_place_of(handover))
                 && copy.handover.destination == handover.destination
                 && (!needs_same_source || copy.handover.source == handover.source || is_same_part(copy.handover))
         };

@@ -3,6 +3,7 @@
 mod closures;
 mod copies;
 mod distributions;
+mod failure_steps;
 mod mailbox;
 
 use super::addressee::Addressee;
@@ -101,6 +102,7 @@ impl<'a> FileLedger<'a> {
             | FactKind::LinkUnused
             | FactKind::LinkUsed
             | FactKind::Trigger(_) => {}
+            FactKind::FailureStepsKept(kept) => self.follow_correction(fact, kept),
             FactKind::TwinRefused(refused) => self.forget_twin(refused),
             FactKind::Readable => self.note_readable(fact),
             FactKind::Downloaded => {
@@ -156,7 +158,12 @@ impl<'a> FileLedger<'a> {
         };
         let is_restart = plan.occasion == Occasion::Restart;
         for one in self.obligations.iter_mut().filter(|one| former.is_some() && one.run() == former) {
-            if one.is_open() || is_restart {
+            if one.is_partial_fallback() {
+                // Only a correction lets the step continue.
+                if plan.occasion != Occasion::NewRoute {
+                    one.lose_failure_step(fact.at_ms);
+                }
+            } else if one.is_open() || (is_restart && !one.has_lost_failure_step()) {
                 one.detach();
             }
         }

@@ -2,19 +2,18 @@
 
 use flotilla_model::runs::SendFollowUp;
 
-use super::later_runs::{remove, report};
 use super::*;
 
 fn with_trigger() -> Step {
     step(ActionKind::Send, r#""site":"site","trigger":"{name}.ok""#)
 }
 
-fn without_guard(fallback: Step) -> Vec<Step> {
+pub(super) fn without_guard(fallback: Step) -> Vec<Step> {
     vec![step(ActionKind::Send, r#""site":"main""#), Step::OnFailure, fallback]
 }
 
 /// Leaves the event leased at its failure step.
-fn fail(state: &mut State, id: EventId) {
+pub(super) fn fail(state: &mut State, id: EventId) {
     ended(state, id, failed());
     assert_eq!(claimed(state, 1, 1), [id]);
 }
@@ -116,6 +115,50 @@ fn a_correction_that_moves_a_failure_step_keeps_its_work() {
     fail_with(&mut changed, id, &[other, step(ActionKind::Send, r#""site":"site","folder":"new""#)]);
     assert!(!gate::is_finished_fallback(&changed, event(&changed, id), 3));
     assert!(gate::is_closed(&changed, event(&changed, id), 3, changed.clock_ms()));
+}
+
+#[test]
+fn a_retry_is_held_before_the_folder_that_a_failure_step_has_served() {
+    let send_to = |folder: &str| step(ActionKind::Send, &format!(r#""site":"site","folder":"{folder}""#));
+    let place = |kind, folder: &str| step(kind, &format!(r#""account":"b","folder":"{folder}""#));
+    let publish = |folder: &str| Step::Publish { account: name("b"), folder: folder.to_owned(), replaces: true };
+    let cases = [
+        (send(), send(), true),
+        (send_to("in/"), send_to("in"), true),
+        (send_to("in"), step(ActionKind::Send, r#""site":"site","folder":"in","name":"{name}.new""#), true),
+        (send_to("acme"), send_to("{account}"), true),
+        (send_to("failed"), send(), false),
+        (publish("in"), publish("in"), true),
+        (publish("in"), place(ActionKind::Copy, "in"), true),
+        (publish("in"), place(ActionKind::Move, "in"), true),
+        (publish("failed"), place(ActionKind::Move, "in"), false),
+    ];
+    for (fallback, promoted, is_held) in cases {
+        let mut state = cluster(without_guard(fallback.clone()));
+        let id = arrives(&mut state, "pay", 1);
+        fail(&mut state, id);
+        assert!(deliver(&mut state, id));
+        for collected in crate::automation::names(&state, "b") {
+            apply(&mut state, [super::later_runs::remove("b", &collected)]);
+        }
+
+        apply(&mut state, [route("a", "file.received", vec![promoted.clone()])]);
+        assert!(resume(&mut state, id, EventAction::RetryWithCurrentRoute));
+        assert_eq!(!deliver(&mut state, id), is_held, "{fallback:?} {promoted:?}");
+        assert!(!is_held || (release(&mut state, id, 1) && deliver(&mut state, id)), "{promoted:?}");
+    }
+}
+
+#[test]
+fn a_payment_is_not_moved_into_the_folder_that_has_its_copy() {
+    let [relocation, copy] =
+        [ActionKind::Move, ActionKind::Copy].map(|kind| step(kind, r#""account":"b","folder":"in""#));
+    let mut state = cluster(vec![action(ActionKind::Guard), relocation, Step::OnFailure, copy]);
+    let id = payment(&mut state, 1);
+    fail(&mut state, id);
+    assert!(deliver(&mut state, id));
+    retry(&mut state, id);
+    assert!(!deliver(&mut state, id));
 }
 
 #[test]
@@ -246,68 +289,6 @@ fn the_next_run_of_a_schedule_leaves_out_what_the_failure_steps_have_sent() {
     let id = super::many_receivers::select_part(&mut state, "a", "pay");
     fail(&mut state, id);
     assert!(deliver(&mut state, id));
-}
-
-/// A run of the schedule has unpacked two parts, and has failed.
-fn fail_with_parts(state: &mut State, blobs: [u128; 2]) -> EventId {
-    let id = super::many_receivers::select_part(state, "a", "pay");
-    for (part, blob) in ["p0", "p1"].into_iter().zip(blobs) {
-        let RunChange::HoldResult { mut result, holders } = result(part, blob) else { unreachable!() };
-        result.file.sha256 = Sha256([blob as u8; 32]);
-        propose(state, id, RunChange::HoldResult { result, holders });
-    }
-    change(state, id, RunChange::ReleaseResults { inputs: Inputs::Left });
-    fail(state, id);
-    id
-}
-
-/// Its failure step has sent only the first part.
-fn with_half_sent_parts() -> (State, EventId, Vec<Step>) {
-    let mut state = cluster(Vec::new());
-    let mut steps = [ActionKind::Schedule, ActionKind::Select, ActionKind::Decompress].map(action).to_vec();
-    steps.extend(without_guard(send()));
-    apply(&mut state, [stored("a", "pay", 1, 1), route("a", "file.scheduled.s", steps.clone())]);
-    let id = fail_with_parts(&mut state, [2, 3]);
-    send_file(&mut state, id, 0);
-    ended(&mut state, id, failed());
-    (state, id, steps)
-}
-
-#[test]
-fn the_next_run_completes_the_parts_of_a_failure_step() {
-    let (mut state, id, _) = with_half_sent_parts();
-    apply(&mut state, [operate(id, EventAction::Discard), remove("a", "p0"), remove("a", "p1")]);
-    let id = fail_with_parts(&mut state, [258, 259]);
-    assert_eq!([0, 1].map(|position| send_file(&mut state, id, position)), [STOPPED, Outcome::Done]);
-    ended(&mut state, id, WorkEnd::Done);
-
-    let day = report(&state);
-    let site = &day.destinations[&flotilla_model::reconciliation::Addressee::Site("site".to_owned())];
-    assert_eq!([site.delivered_once.count, site.still_open.count], [1, 0]);
-    assert!(!day.has_repetitions());
-}
-
-#[test]
-fn a_part_that_a_release_sends_under_a_new_name_is_a_repetition() {
-    let (mut state, id, _) = with_half_sent_parts();
-    apply(&mut state, [operate(id, EventAction::Discard)]);
-    // The first parts are still in the folder, so these get numbered names.
-    let id = fail_with_parts(&mut state, [4, 5]);
-    assert!(!deliver(&mut state, id));
-    assert!(release(&mut state, id, 1));
-    assert_eq!(send_file(&mut state, id, 0), Outcome::Done);
-    assert!(report(&state).has_repetitions());
-}
-
-#[test]
-fn a_moved_failure_step_sends_its_remaining_parts() {
-    let (mut state, id, mut steps) = with_half_sent_parts();
-    steps.insert(5, step(ActionKind::Send, r#""site":"other""#));
-    apply(&mut state, [route("a", "file.scheduled.s", steps)]);
-    assert!(resume(&mut state, id, EventAction::RetryWithCurrentRoute));
-    fail(&mut state, id);
-    assert_eq!(Vec::from_iter(state.runs.deliveries(id, 6).delivered()), [0]);
-    assert!(!gate::is_closed(&state, event(&state, id), 6, state.clock_ms()));
 }
 
 #[test]

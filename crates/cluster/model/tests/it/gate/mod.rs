@@ -8,6 +8,7 @@
 //! | `counters`, `lost_periods` | counters and deliveries after a recovery |
 //! | `failure_steps` | the steps after `on-failure`, when a run fails again |
 //! | `fallbacks` | guarded files at the steps after `on-failure` |
+//! | `half_sent_failures` | steps after `on-failure` that have sent only some parts |
 //! | `later_runs` | files that await `afterwards`, a schedule that shares them, or a shared folder's owner |
 //! | `many_receivers` | steps that give more files to other accounts than a row records |
 //! | `old_fetches` | the next version of a file that was left at its site |
@@ -34,6 +35,7 @@ mod corrections;
 mod counters;
 mod failure_steps;
 mod fallbacks;
+mod half_sent_failures;
 mod later_runs;
 mod lost_periods;
 pub(crate) mod many_receivers;
@@ -106,8 +108,8 @@ fn deliver(state: &mut State, id: EventId) -> bool {
     let EventState::Leased(Lease { node, session, attempt, .. }) = row.state else { panic!("{row:?}") };
     let now_ms = state.clock_ms();
     let outcome = match &row.route.steps[row.next_step as usize] {
-        Step::Publish { account, .. } => {
-            let target_path = row.file().unwrap().path.clone();
+        Step::Publish { account, folder, .. } => {
+            let target_path = row.file().unwrap().path.inside(folder).unwrap();
             let publish =
                 PublishFile { event: id, attempt, node, session, target_account: account.clone(), target_path, now_ms };
             state.apply(&Command::Runs(PublishFile(publish))).unwrap()

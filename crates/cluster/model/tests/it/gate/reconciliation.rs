@@ -409,6 +409,9 @@ fn a_retry_repeats_a_failure_step_only_at_the_same_destination() {
         assert!(deliver(&mut state, id));
         assert_eq!(counts(&so_far(&state)), [0, 2, 1, 0, 0, 1]);
         retry(&mut state, id);
+        if again > 0 {
+            assert!(!deliver(&mut state, id) && release(&mut state, id, 1));
+        }
         assert!(deliver(&mut state, id));
         assert_eq!(counts(&so_far(&state)), [0, 2, 2 - again, again, 0, 0]);
     }
