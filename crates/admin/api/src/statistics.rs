@@ -40,6 +40,9 @@ pub struct TransferStatistics {
     /// The part of `processed` that is archives with parts that wait for a schedule.
     #[serde(default)]
     pub waiting_parts: u64,
+    /// The part of `processed` that is archives with more parts than their records name. Those parts may or may not wait.
+    #[serde(default)]
+    pub untracked_parts: u64,
     /// The part of `processed` that a later transfer has added to.
     #[serde(default)]
     pub continued: u64,
@@ -71,7 +74,8 @@ impl TransferStatistics {
 
     /// The files that lists show as *Processed*.
     pub fn done_files(&self) -> u64 {
-        self.processed.saturating_sub(self.awaiting_run + self.waiting_parts + self.continued + self.open_deliveries)
+        let waiting = self.awaiting_run + self.waiting_parts + self.open_deliveries;
+        self.processed.saturating_sub(waiting + self.untracked_parts + self.continued)
     }
 
     pub fn failed_files(&self) -> u64 {
@@ -89,7 +93,8 @@ impl TransferStatistics {
 
     /// The files that are in progress, await a run, or have an open delivery.
     pub fn open_files(&self) -> u64 {
-        self.files().saturating_sub(self.done_files() + self.failed_files() + self.held_files() + self.undelivered)
+        let stopped = self.failed_files() + self.held_files() + self.undelivered;
+        self.files().saturating_sub(self.done_files() + self.untracked_parts + stopped)
     }
 }
 
@@ -104,6 +109,7 @@ impl std::ops::AddAssign for TransferStatistics {
         self.undelivered += other.undelivered;
         self.awaiting_run += other.awaiting_run;
         self.waiting_parts += other.waiting_parts;
+        self.untracked_parts += other.untracked_parts;
         self.continued += other.continued;
         self.open_deliveries += other.open_deliveries;
         self.failed_deliveries += other.failed_deliveries;

@@ -63,6 +63,10 @@ fn text(statistics: &Statistics) -> String {
     if statistics.transfers.failed_runs > 0 {
         text.push_str(&format!("\n\nscheduled runs that failed without a file: {}", statistics.transfers.failed_runs));
     }
+    if statistics.transfers.untracked_parts > 0 {
+        let count = statistics.transfers.untracked_parts;
+        text.push_str(&format!("\n\narchives whose parts are not tracked, counted only among the files: {count}"));
+    }
     statistics.gaps.iter().for_each(|gap| text.push_str(&format!("\n\n{}", gap.detail)));
     // A node without a history reports only the time.
     let of_transfers = statistics.transfers_complete_since.filter(|_| statistics.gaps.is_empty());

@@ -187,12 +187,16 @@ pub(super) fn arrival_lines(found: &[(u64, TransferStatistics)]) -> Vec<Line> {
         points: found.iter().map(|(at_ms, one)| Point { at_ms: *at_ms, value: value(one) as f64 }).collect(),
     };
     // The position of a line determines its colour.
-    vec![
+    let mut lines = vec![
         line("processed", TransferStatistics::done_files),
         line("failed", TransferStatistics::faulty_files),
         line("held, rejected or undelivered", |one| one.held_files() + one.undelivered + one.rejected),
         line("in progress", TransferStatistics::open_files),
-    ]
+    ];
+    if found.iter().any(|(_, one)| one.untracked_parts > 0) {
+        lines.push(line("parts not tracked", |one| one.untracked_parts));
+    }
+    lines
 }
 
 #[derive(Default, Deserialize)]

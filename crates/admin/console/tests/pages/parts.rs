@@ -152,8 +152,14 @@ async fn an_archive_with_more_parts_than_its_record_names_is_not_green() {
         let removal = RemoveFile { account: account("bob"), path: name.path.clone(), expected: None };
         harness.log.apply(Command::from(removal));
     }
-    let page = Console::of(&harness, "root").await.read(FILE_PAGE).await;
+    let root = Console::of(&harness, "root").await;
+    let page = root.read(FILE_PAGE).await;
     assert!(page.contains("pill \">Processed, parts not tracked<"), "{page}");
+
+    let period = json!({"since": from_ms(NOW_MS - 1000), "until": from_ms(NOW_MS + 1000)});
+    let counts = harness.local().statistics(&serde_json::from_value(period).unwrap()).await.unwrap().transfers;
+    assert_eq!([counts.untracked_parts, counts.done_files(), counts.open_files()], [1, 0, 0]);
+    assert!(!root.read("/console/files?state=processed").await.contains(FILE_PAGE));
     harness.stop().await;
 }
 

@@ -335,11 +335,16 @@ impl TransferFilter {
             WantedState::Undelivered(kinds) => kind_of(row).is_some_and(|kind| kinds.contains(&kind)),
             WantedState::Standing(states) => {
                 let standing = row.standing().state;
+                let has_untracked_parts =
+                    || matches!(visible, VisibleTransfer::Whole(_)) && outcomes::has_untracked_parts(state, row);
                 // The console shows such a file under another state.
                 let is_shown_otherwise = || {
                     self.is_for_people
                         && standing == TransferState::Processed
-                        && (kind_of(row).is_some() || row.continued_by().is_some() || awaits_run())
+                        && (kind_of(row).is_some()
+                            || row.continued_by().is_some()
+                            || awaits_run()
+                            || has_untracked_parts())
                 };
                 states.contains(&standing) && !is_shown_otherwise()
             }

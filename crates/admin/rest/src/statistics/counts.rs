@@ -21,12 +21,13 @@ pub(super) fn count_transfer(
         TransferState::Processed if row.continued_by().is_some() => one.continued = 1,
         TransferState::Processed if row.has_open_side_delivery() => one.open_deliveries = 1,
         TransferState::Processed if outcomes::waiting_parts(state, row).next().is_some() => one.waiting_parts = 1,
+        TransferState::Processed if outcomes::has_untracked_parts(state, row) => one.untracked_parts = 1,
         TransferState::Processed => one.processed = 1,
         TransferState::Held => one.held = 1,
         TransferState::InProgress => one.open = 1,
         TransferState::Failed | TransferState::FailedSubtransmission | TransferState::Paused => one.failed = 1,
     }
-    one.processed += one.awaiting_run + one.waiting_parts + one.continued + one.open_deliveries;
+    one.processed += one.awaiting_run + one.waiting_parts + one.untracked_parts + one.continued + one.open_deliveries;
     one.failed_deliveries = one.open_deliveries * u64::from(row.has_failed_side_delivery());
     if row.is_run() {
         one.runs = 1;
