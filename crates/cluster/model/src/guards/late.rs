@@ -147,7 +147,7 @@ impl LateMemory {
             return Err(Rejection::Unreadable);
         }
         for (until_ms, file) in &self.files {
-            let file = &file.after_erasures(state);
+            let file = &file.after_erasures(state, continued_ms);
             if state.formats().has(crate::Feature::SafeRecovery) {
                 let alike = file.fingerprints.iter().flat_map(|one| state.guards.files_with(&file.memory(), *one));
                 for own in alike.filter(|own| own.judged_ms >= continued_ms).collect::<Vec<_>>() {

@@ -24,10 +24,12 @@ impl RememberedFile {
         self.judged_ms <= predecessor_until_ms(state, &self.account)
     }
 
-    /// The row as the erasures so far would have left it.
-    pub(super) fn after_erasures(&self, state: &State) -> Self {
-        let is_erased =
-            state.history.is_erased_at(&self.account, self.judged_ms) && state.formats().has(Feature::StaffPermits);
+    /// The row of a late file, as the erasures so far would have left it. The old site may have moved its date past an erasure that it
+    /// does not know, so one that reaches `continued_ms` covers all dates.
+    pub(super) fn after_erasures(&self, state: &State, continued_ms: u64) -> Self {
+        let erasure = state.history.erasures().get(&self.account);
+        let is_erased = erasure.is_some_and(|row| self.judged_ms <= row.until_ms || row.until_ms >= continued_ms)
+            && state.formats().has(Feature::StaffPermits);
         if is_erased { Self { name: ERASED.to_owned(), ..self.clone() } } else { self.clone() }
     }
 }
@@ -51,14 +53,18 @@ pub(crate) fn has_names_to_erase(state: &State) -> bool {
 }
 
 /// Erases the account's names in the next remembered files. Returns the position at which to continue.
-pub(crate) fn erase_judged_names(guards: &mut Guards, account: &AccountName, until_ms: u64, from: u64) -> Option<u64> {
+pub(crate) fn erase_judged_names(state: &mut State, account: &AccountName, until_ms: u64, from: u64) -> Option<u64> {
+    // Only a late file, from a site whose time was ahead, has a date in the future.
+    let future_ms = state.clock_ms().saturating_add(crate::CLOCK_TOLERANCE_MS);
+    let is_covered = |file: &RememberedFile| file.judged_ms <= until_ms || file.judged_ms > future_ms;
+    let guards = &mut state.guards;
     if !guards.entries_of_accounts.contains(account) {
         return None;
     }
     let before = guards.files.clone();
     let mut rows = before.range(Slot(from)..);
     for (slot, row) in rows.by_ref().take(VISITED_MAX) {
-        let file = RememberedFile::unpack(row).filter(|file| file.account == *account && file.judged_ms <= until_ms);
+        let file = RememberedFile::unpack(row).filter(|file| file.account == *account && is_covered(file));
         if let Some(file) = file {
             let erased = RememberedFile { name: ERASED.to_owned(), ..file };
             guards.files.insert(*slot, postcard::to_vec(&erased).unwrap_or_default().as_slice().into());

@@ -181,7 +181,7 @@ pub(super) fn advance_erasures(state: &mut State, now_ms: u64) -> Result<Outcome
                 if guards::has_names_to_erase(state) { ErasureStage::JudgedNames(0) } else { ErasureStage::Segments };
             next.map_or(after, ErasureStage::Activity)
         }
-        ErasureStage::JudgedNames(from) => guards::erase_judged_names(&mut state.guards, &account, until_ms, from)
+        ErasureStage::JudgedNames(from) => guards::erase_judged_names(state, &account, until_ms, from)
             .map_or(ErasureStage::ImportedNames(0), ErasureStage::JudgedNames),
         ErasureStage::ImportedNames(from) => guards::erase_imported_names(&mut state.guards, &account, until_ms, from)
             .map_or(ErasureStage::Segments, ErasureStage::ImportedNames),

@@ -18,6 +18,32 @@ fn the_memory_of_guards_comes_back_and_names_a_payment_that_passed_at_both_sites
 }
 
 #[test]
+fn an_erasure_covers_the_late_names_of_a_site_whose_time_is_ahead() {
+    use crate::guards::{guarded, judged, with_id};
+    let erase = |state: &mut State| {
+        let now_ms = state.clock_ms();
+        apply(state, [EraseRecords { account: name("a"), before_ms: None, now_ms }.into()]);
+        while flotilla_model::history::can_advance_erasures(state) {
+            apply(state, [AdvanceErasures { now_ms }.into()]);
+        }
+    };
+    for is_erased_first in [true, false] {
+        let mut sites = Sites::parting_at(guarded(), &[]);
+        (0..3).for_each(|_| passes(&mut sites.old, 3_600_000));
+        assert_eq!(judged(&mut sites.old, "a", "salaries", 10, with_id("M1")), "");
+        if is_erased_first {
+            erase(&mut sites.new);
+        }
+        sites.restore();
+        if !is_erased_first {
+            erase(&mut sites.new);
+        }
+        let reason = judged(&mut sites.new, "a", "again", 12, with_id("M1"));
+        assert!(reason.contains("as an erased file ("), "{reason}");
+    }
+}
+
+#[test]
 fn a_hold_of_either_site_stays_until_its_decision() {
     use crate::holds::{holds, payment_steps, release};
     let mut state = cluster(payment_steps());
