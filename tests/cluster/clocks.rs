@@ -187,3 +187,26 @@ async fn an_unconfirmed_jump_renews_no_certificate() -> Result<()> {
     assert_eq!(scene.node_status(0).await?.certificate.fingerprint, before.fingerprint);
     Ok(())
 }
+
+#[tokio::test]
+async fn a_file_from_the_moment_after_a_suspension_gets_the_new_date() -> Result<()> {
+    let mut scene = Scene::start(1).await?;
+    scene.partner("alice", &["checksum"]).await?;
+    let offset = tempfile::NamedTempFile::new()?;
+    std::fs::write(offset.path(), "+0")?;
+    let [library, _, monotonic] = clock_off_by("+0")?;
+    let file = ("FAKETIME_TIMESTAMP_FILE".to_owned(), offset.path().display().to_string());
+    scene.cluster.nodes[0].stop(DEADLINE).await?;
+    scene.cluster.nodes[0].start(&[library, monotonic, file, ("FAKETIME_NO_CACHE".to_owned(), "1".to_owned())])?;
+    scene.cluster.wait_ready(0).await?;
+    days_ahead(&scene, "alice", "before").await?;
+
+    let next = tempfile::NamedTempFile::new()?;
+    std::fs::write(next.path(), "+3d")?;
+    std::fs::rename(next.path(), offset.path())?;
+    let id = scene.upload(0, "alice", "after", b"x".to_vec()).await?;
+    confirm_clocks(&scene).await?;
+    let stored_ms = scene.ended(0, id).await?.stored_at.as_millisecond() as u64;
+    assert_eq!((stored_ms + NEAR_MS).saturating_sub(machine_ms()) / 86_400_000, 3);
+    Ok(())
+}

@@ -26,7 +26,9 @@ pub use credentials::{
 };
 pub(crate) use fence::taken_after_ms;
 pub use fence::{Fence, Fenced, closes_after_ms, fence_open_ms};
-pub use flotilla_replicated_log::{Applied, Changes, ProposalError, ReplicatedLog, View, changes};
+pub use flotilla_replicated_log::{
+    Applied, Changes, ProposalError, ReplicatedLog, View, await_verdict_on_clock, changes,
+};
 pub use flotilla_supervised_tasks::WorkPermit;
 pub use mesh::{Fitness, FitnessSource, Heartbeat, LinkLevel, LinkView, MeshLinks, MeshListener, Peer};
 pub use raft::{Checkpoint, RaftControl, RaftFailure, RaftStatus};

@@ -9,12 +9,14 @@
 //!
 //! The clock is global to the process, like the machine's clock. If there were two instances, the wrong one would be used sooner or later.
 
+mod steps;
 mod timestamps;
 
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+pub use steps::since_step;
 pub use timestamps::{from_ms, from_us, to_ms, to_us};
 
 /// The accuracy of the clock comparison. Applying smaller corrections would only distort measurements of short durations.
@@ -68,6 +70,8 @@ pub fn now() -> SystemTime {
 /// Sets the cluster time after a clock comparison.
 pub fn set_now_ms(now_ms: u64) {
     CLUSTER.set(now_ms);
+    // A step must be dated now, and not when the next file arrives.
+    since_step();
 }
 
 /// Whether the last comparison has found that the cluster time may be wrong. Read this before the time.

@@ -3,6 +3,7 @@
 //! The consensus layer implements [`ReplicatedLog`]. Tests run on a [`MemoryLog`]. All ports record refused logins through a
 //! [`RefusalLog`].
 
+mod clock_steps;
 mod freshness;
 mod memory;
 mod refused_logins;
@@ -18,6 +19,7 @@ use futures::{Stream, StreamExt};
 use thiserror::Error;
 use tokio::sync::watch;
 
+pub use clock_steps::await_verdict_on_clock;
 pub use freshness::{Freshness, STALE_HEADER, StateExpired};
 pub use memory::{MemoryLog, ProposalFault, apply};
 pub use refused_logins::{RefusalKind, RefusalLog, RefusedAttempt};

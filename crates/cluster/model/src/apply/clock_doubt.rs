@@ -33,7 +33,7 @@ pub(super) struct DoubtedPeriod {
 }
 
 impl DoubtedPeriod {
-    /// The last date that is certainly from before the period. Running nodes need a moment to notice a jump, and accept files meanwhile.
+    /// The last date that is certainly from before the period. A node whose clock jumps later than the others accepts files meanwhile.
     pub(super) fn certain_until_ms(&self) -> u64 {
         if self.doubt == ClockDoubt::Jumped { self.after_ms.saturating_sub(REST_MS) } else { self.after_ms }
     }

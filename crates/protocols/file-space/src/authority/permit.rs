@@ -166,6 +166,7 @@ impl Permit {
     /// Proposes a command for the operation. An upload may have taken hours, so the account, rights and locks are checked again.
     pub(crate) async fn propose(&self, command: Command, repeat: Repeat) -> Result<Committed, CommitError> {
         let Caller { partners, account, locks: named, .. } = &self.caller;
+        flotilla_replicated_log::await_verdict_on_clock(&*partners.log).await;
         let checked = self.check().and_then(|()| locks::check(&partners.state(), account, &self.operation, named));
         checked.map_err(CommitError::Refused)?;
         propose(partners, command, repeat).await

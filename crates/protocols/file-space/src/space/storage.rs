@@ -249,7 +249,10 @@ pub(crate) async fn record(
         let named = stored.wrap(command(stored));
         let proposed = match permit {
             Some(permit) => permit.propose(named, Repeat::Harmless).await,
-            None => propose(partners, named, Repeat::Harmless).await,
+            None => {
+                flotilla_replicated_log::await_verdict_on_clock(&*partners.log).await;
+                propose(partners, named, Repeat::Harmless).await
+            }
         };
         let error = match proposed {
             Ok(committed) => return Ok(committed),

@@ -275,6 +275,7 @@ impl Fetching<'_> {
         commands: Vec<Vec<Command>>,
         downloading: RunChange,
     ) -> Result<Vec<Result<(), Rejection>>, StepFailure> {
+        flotilla_actors::ports::await_verdict_on_clock(&*self.run.steps.log).await;
         let counts: Vec<_> = commands.iter().map(Vec::len).collect();
         let mut answers = Vec::new();
         for mut entry in entries_of(commands.into_iter().flatten().collect()) {
