@@ -45,8 +45,8 @@ pub struct MonthlyReport {
 /// A fact that a reader needs to interpret a report.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ReportNote {
-    /// `month-not-over`, `records-begin-later`, `records-dropped`, `deadlines-dropped`, `restored`, `new-accounts`,
-    /// `current-members`, `own-accounts` or `transfers-expired`.
+    /// `month-not-over`, `records-begin-later`, `records-dropped`, `deadlines-dropped`, `deadlines-uncertain`, `restored`,
+    /// `new-accounts`, `current-members`, `own-accounts` or `transfers-expired`.
     pub code: String,
     pub text: String,
     /// Whether the note makes the report incomplete.

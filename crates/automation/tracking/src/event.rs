@@ -41,6 +41,7 @@ pub fn cloud_event(cluster: &str, position: u64, entry: &FeedEntry) -> Value {
         }
         FeedFact::Audit(row) => (row.operation.clone(), described_audit_fields(row)),
         FeedFact::Deadline(change) => (change.account.to_string(), deadline_fields(change)),
+        FeedFact::UncertainDeadline(change) => (change.account.to_string(), uncertain_deadline_fields(change)),
     };
     let mut event = envelope(cluster, position, &short_type(entry), entry.at_ms, data);
     event["subject"] = subject.into();
@@ -75,7 +76,7 @@ pub(crate) fn short_type(entry: &FeedEntry) -> String {
         FeedFact::Transfer { change, .. } => format!("transfer.{}", change.name()),
         FeedFact::Activity { row, .. } => format!("activity.{}", row.kind.name()),
         FeedFact::Audit(_) => "audit".to_owned(),
-        FeedFact::Deadline(change) => format!("deadline.{}", change.state.name()),
+        FeedFact::Deadline(change) | FeedFact::UncertainDeadline(change) => format!("deadline.{}", change.state.name()),
     }
 }
 
@@ -191,6 +192,12 @@ fn deadline_fields(change: &DeadlineChange) -> Value {
         "mail_event": change.mail.as_ref().and_then(|mail| mail.as_ref().ok()).map(|event| event.0),
         "mail_failure": change.mail.as_ref().and_then(|mail| mail.as_ref().err()),
     })
+}
+
+fn uncertain_deadline_fields(change: &DeadlineChange) -> Value {
+    let mut fields = deadline_fields(change);
+    fields["is_uncertain"] = json!(true);
+    fields
 }
 
 fn described_audit_fields(row: &AuditRecord) -> Value {

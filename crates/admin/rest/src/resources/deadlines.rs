@@ -196,6 +196,16 @@ pub(super) fn metrics(registry: &mut Registry, state: &State) {
         family.get_or_create(&DeadlineLabels { state }).set(super::metrics::clamp(count));
     }
     registry.register("deadlines", "Expectations of accounts, by the state of their deadline", family);
+
+    let uncertain: Gauge = Gauge::default();
+    uncertain.set(super::metrics::clamp(
+        rows(state, |_| true).filter(|row| uncertainty(state, row).is_some()).count() as u64
+    ));
+    registry.register("uncertain_deadlines", "Expectations of accounts whose result may be wrong", uncertain);
+}
+
+fn uncertainty(state: &State, row: &DeadlineRow<'_>) -> Option<&'static str> {
+    expectations::deadline_uncertainty(state, row.expectation, row.watch?, row.shown?)
 }
 
 /// The remark for a deadline that counts an upload which goes nowhere.
@@ -229,8 +239,6 @@ fn describe(state: &State, row: &DeadlineRow<'_>) -> DeadlineView {
         && row.shown.is_some_and(|shown| !matches!(shown.state, DeadlineState::Met | DeadlineState::Late));
     let counted = row.shown.iter().flat_map(|shown| &shown.files).filter_map(|file| file.transfer);
     let of_holds = super::holds::remark_on_deadline(state, awaits_delivery.then_some(row.account), counted);
-    let uncertainty = (row.watch.zip(row.shown))
-        .and_then(|(watch, shown)| expectations::deadline_uncertainty(state, row.expectation, watch, shown));
     let has_ended = next.is_none() && row.watch.is_some_and(|watch| watch.versions.0 == row.expectation.version);
     let problem = flotilla_routes::expectation_problem(state, row.expectation)
         .or(of_mail)
@@ -255,7 +263,7 @@ fn describe(state: &State, row: &DeadlineRow<'_>) -> DeadlineView {
             .collect(),
         problem: problem
             .into_iter()
-            .chain(uncertainty.map(str::to_owned))
+            .chain(uncertainty(state, row).map(str::to_owned))
             .reduce(|one, other| format!("{one}; {other}")),
     }
 }

@@ -68,6 +68,7 @@ fn build(state: &State, scope: &Scope, query: MonthlyReportQuery, now_ms: u64) -
     let mut notes = gaps(state, month, now_ms);
     let is_complete = notes.is_empty();
     notes.extend(remarks(&query, scope, &items));
+    notes.extend(uncertain_deadlines(state, month, &items));
     if items.iter().any(|row| row.figures.failed_files > 0) {
         notes.extend(expired_failures(month, history::expired_before_ms(state, Stream::Transfers)));
     }
@@ -201,6 +202,22 @@ fn gaps(state: &State, month: Month, now_ms: u64) -> Vec<ReportNote> {
         }
     }
     notes
+}
+
+/// A deadline can be open long before its date, and take late files after it, so the doubts of the neighbouring months count too.
+fn uncertain_deadlines(state: &State, month: Month, items: &[AccountReport]) -> Option<ReportNote> {
+    const MARGIN_MS: u64 = 31 * 86_400_000;
+    let since_ms = month.start_ms().saturating_sub(MARGIN_MS);
+    let until_ms = month.next().start_ms() + MARGIN_MS;
+    let mut periods = expectations::uncertain_periods_ms(state);
+    periods.retain(|(first_ms, last_ms)| *first_ms < until_ms && *last_ms >= since_ms);
+
+    let first = minute(from_ms(periods.first()?.0));
+    let last = minute(from_ms(periods.last()?.1));
+    let text =
+        format!("Between {first} and {last}, a doubt about the time may have made results of open deadlines wrong.");
+    let note = ReportNote { code: "deadlines-uncertain".to_owned(), text, is_gap: false };
+    items.iter().any(|row| row.figures.deadlines() > 0).then_some(note)
 }
 
 /// A retry corrects the figures through its transfer, so it cannot do that once the transfer has expired.

@@ -67,7 +67,7 @@ impl<'a> ExportRows<'a> {
                 }
                 FeedFact::Activity { number, row } => self.add_activity(*number, row),
                 FeedFact::Audit(record) => self.add_audit(record),
-                FeedFact::Deadline(_) => {}
+                FeedFact::Deadline(_) | FeedFact::UncertainDeadline(_) => {}
             }
         }
     }

@@ -155,17 +155,16 @@ fn report_deadline(
         queue::queue_mail(state, MAIL, &key.0, due_ms, data.to_string(), route, node)
     });
     deadline.mail = mail.clone().or(deadline.mail.take());
-    tracking::add_to_feed(
-        state,
-        FeedFact::Deadline(Arc::new(DeadlineChange {
-            account: key.0.clone(),
-            expectation: key.1.clone(),
-            kind: expectation.files.kind,
-            state: deadline.state,
-            due_ms,
-            counted: deadline.files.len() as u32,
-            needed: deadline.needed,
-            mail,
-        })),
-    );
+    let change = Arc::new(DeadlineChange {
+        account: key.0.clone(),
+        expectation: key.1.clone(),
+        kind: expectation.files.kind,
+        state: deadline.state,
+        due_ms,
+        counted: deadline.files.len() as u32,
+        needed: deadline.needed,
+        mail,
+    });
+    let fact = if uncertainty.is_some() { FeedFact::UncertainDeadline(change) } else { FeedFact::Deadline(change) };
+    tracking::add_to_feed(state, fact);
 }

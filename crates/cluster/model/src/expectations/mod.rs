@@ -50,8 +50,8 @@ pub(crate) use recounting::follow_transfer;
 pub use rejection::ExpectationRejection;
 use results::DeadlineResults;
 pub use results::{DeadlineCounts, deadline_counts};
-pub use uncertainty::deadline_uncertainty;
 pub(crate) use uncertainty::note_uncertain_deadlines;
+pub use uncertainty::{deadline_uncertainty, uncertain_periods_ms};
 pub use watch::{CountedFile, Deadline, DeadlineChange, DeadlinePlan, DeadlineState, DeadlineTimes, DeadlineWatch};
 
 /// The expectations, readable as a table, and their deadlines.

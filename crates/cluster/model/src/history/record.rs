@@ -123,7 +123,9 @@ impl Record {
             Self::Feed { entry, .. } => match &entry.fact {
                 FeedFact::Transfer { row, .. } => Some((&row.account, row.stored_ms)),
                 FeedFact::Activity { row, .. } => Some((row.owner()?, row.at_ms)),
-                FeedFact::Deadline(change) => Some((&change.account, entry.at_ms)),
+                FeedFact::Deadline(change) | FeedFact::UncertainDeadline(change) => {
+                    Some((&change.account, entry.at_ms))
+                }
                 FeedFact::Audit(_) => None,
             },
         }

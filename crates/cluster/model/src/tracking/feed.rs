@@ -47,6 +47,8 @@ pub enum FeedFact {
     },
     Audit(Arc<AuditRecord>),
     Deadline(Arc<crate::DeadlineChange>),
+    /// See [`deadline_uncertainty`](crate::expectations::deadline_uncertainty).
+    UncertainDeadline(Arc<crate::DeadlineChange>),
 }
 
 /// A change to a transfer.

@@ -130,6 +130,6 @@ fn only_the_first_missed_deadline_after_a_dropped_one_is_uncertain() {
     for (days, expected) in [(2, (true, 1)), (3, (false, 1))] {
         apply(&mut new, [Command::Tick { now_ms: days * DAY_MS + 1 }]);
         judge_for(&mut new, "b", "b");
-        assert_eq!(crate::expectations::uncertain(&new), expected, "{days}");
+        assert_eq!(crate::expectations::doubts::uncertain(&new), expected, "{days}");
     }
 }
