@@ -138,8 +138,8 @@ fn a_retry_is_held_before_the_folder_that_a_failure_step_has_served() {
         let id = arrives(&mut state, "pay", 1);
         fail(&mut state, id);
         assert!(deliver(&mut state, id));
-        for collected in crate::automation::names(&state, "b") {
-            apply(&mut state, [super::later_runs::remove("b", &collected)]);
+        if state.file(&name("b"), &path("in/pay")).is_some() {
+            apply(&mut state, [super::later_runs::remove("b", "in/pay")]);
         }
 
         apply(&mut state, [route("a", "file.received", vec![promoted.clone()])]);
