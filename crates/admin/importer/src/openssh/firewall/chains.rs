@@ -2,6 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::ports::ServerPorts;
+use super::replies::Direction;
+
 /// Parts of the names of chains that other programs attach to forwarded or outgoing traffic.
 const OTHER_CHAINS: [&str; 5] = ["forward", "output", "postrouting", "docker", "libvirt"];
 
@@ -55,6 +58,13 @@ impl RuleFacts {
         Self { may_select_clients: true, ..Self::default() }
     }
 
+    /// Notes a test of the port to which a reply goes.
+    pub(super) fn test_client_port(&mut self, list: &str, is_negated: bool) {
+        let ports = ServerPorts::of_clients();
+        self.is_for_other_traffic |= ports.never_match(list, is_negated);
+        self.may_select_clients |= !ports.always_match(list, is_negated);
+    }
+
     fn may_apply(&self) -> bool {
         self.may_redirect_to_server || !self.is_for_other_traffic
     }
@@ -83,56 +93,74 @@ impl ChainName {
 
 #[derive(Default)]
 struct SavedChain {
-    /// Whether the chain's hook sees incoming traffic. `None` without a hook.
-    is_inbound: Option<bool>,
+    /// Whether the packets pass the chain's hook. `None` without a hook.
+    is_on_path: Option<bool>,
     /// Each rule with its file.
     rules: Vec<(String, RuleFacts)>,
     /// The file whose policy refuses all traffic that no rule accepts.
     refusing_policy: Option<String>,
 }
 
-#[derive(Default)]
-pub(super) struct SavedChains(BTreeMap<ChainName, SavedChain>);
+pub(super) struct SavedChains {
+    pub(super) direction: Direction,
+    chains: BTreeMap<ChainName, SavedChain>,
+}
 
 impl SavedChains {
-    /// A chain may be declared twice, so one inbound hook is enough.
+    pub(super) fn new(direction: Direction) -> Self {
+        Self { direction, chains: BTreeMap::new() }
+    }
+
+    /// A rule that accepts the replies to some clients leaves the others to the next rules.
+    fn judged(&self, mut rule: RuleFacts) -> RuleFacts {
+        rule.may_miss_server |= self.direction == Direction::Replies && rule.may_select_clients;
+        rule
+    }
+
+    fn is_first(&self, name: &ChainName, chain: &SavedChain) -> bool {
+        chain.is_on_path.unwrap_or_else(|| self.direction.first_chains().contains(&name.chain.as_str()))
+    }
+
+    /// A chain may be declared twice, so one hook on the packets' path is enough.
     pub(super) fn hook(&mut self, name: &ChainName, hook: &str) {
-        let is_inbound = !["forward", "output", "postrouting", "egress"].contains(&hook);
-        let chain = self.0.entry(name.clone()).or_default();
-        chain.is_inbound = chain.is_inbound.max(Some(is_inbound));
+        let is_on_path = self.direction.passes_hook(hook);
+        let chain = self.chains.entry(name.clone()).or_default();
+        chain.is_on_path = chain.is_on_path.max(Some(is_on_path));
     }
 
     pub(super) fn add(&mut self, name: &ChainName, path: &str, rule: RuleFacts) {
-        self.0.entry(name.clone()).or_default().rules.push((path.to_owned(), rule));
+        let rule = self.judged(rule);
+        self.chains.entry(name.clone()).or_default().rules.push((path.to_owned(), rule));
     }
 
     pub(super) fn insert(&mut self, name: &ChainName, path: &str, rule: RuleFacts) {
-        self.0.entry(name.clone()).or_default().rules.insert(0, (path.to_owned(), rule));
+        let rule = self.judged(rule);
+        self.chains.entry(name.clone()).or_default().rules.insert(0, (path.to_owned(), rule));
     }
 
     /// Notes that a command may have removed the table's rules so far. They then prove no access, but may still limit it.
     pub(super) fn flush(&mut self, table: &str) {
-        let chains = self.0.iter_mut().filter(|(name, _)| name.table == table);
+        let chains = self.chains.iter_mut().filter(|(name, _)| name.table == table);
         chains.flat_map(|(_, chain)| &mut chain.rules).for_each(|(_, rule)| rule.may_miss_server = true);
     }
 
     pub(super) fn tables(&self) -> BTreeSet<String> {
-        self.0.keys().map(|name| name.table.clone()).collect()
+        self.chains.keys().map(|name| name.table.clone()).collect()
     }
 
     pub(super) fn remove_tables(&mut self, is_removed: impl Fn(&str) -> bool) {
-        self.0.retain(|name, _| !is_removed(&name.table));
+        self.chains.retain(|name, _| !is_removed(&name.table));
     }
 
     pub(super) fn set_policy(&mut self, name: &ChainName, path: &str, policy: &str) {
         if RuleVerdict::of(policy) == Some(RuleVerdict::Refuse) {
-            self.0.entry(name.clone()).or_default().refusing_policy = Some(path.to_owned());
+            self.chains.entry(name.clone()).or_default().refusing_policy = Some(path.to_owned());
         }
     }
 
     /// Returns `Accept` or `Refuse` with its file, or `None` if a new connection leaves the chain without a verdict.
     fn follow(&self, name: &ChainName, depth: usize, budget: &mut usize) -> Option<(RuleVerdict, &str)> {
-        for (path, rule) in &self.0.get(name)?.rules {
+        for (path, rule) in &self.chains.get(name)?.rules {
             *budget = budget.saturating_sub(1);
             if depth > JUMP_DEPTH_MAX || *budget == 0 {
                 return Some((RuleVerdict::Refuse, path));
@@ -156,10 +184,8 @@ impl SavedChains {
     /// The file of a rule or a policy that may refuse every new connection. The rules must have been read for a single port.
     pub(super) fn find_refusal(&self) -> Option<String> {
         let mut budget = RULES_FOLLOWED_MAX;
-        let mut inbound = self.0.iter().filter(|(name, chain)| {
-            chain.is_inbound.unwrap_or_else(|| ["INPUT", "PREROUTING"].contains(&name.chain.as_str()))
-        });
-        inbound.find_map(|(name, chain)| match self.follow(name, 0, &mut budget) {
+        let mut first = self.chains.iter().filter(|(name, chain)| self.is_first(name, chain));
+        first.find_map(|(name, chain)| match self.follow(name, 0, &mut budget) {
             Some((verdict, path)) => (verdict == RuleVerdict::Refuse).then(|| path.to_owned()),
             None => chain.refusing_policy.clone(),
         })
@@ -168,23 +194,30 @@ impl SavedChains {
     /// The chains at which incoming traffic may start. Another program may jump to a chain that no saved rule leads to.
     fn entrances(&self) -> Vec<ChainName> {
         let mut targets = BTreeSet::new();
-        for (name, chain) in &self.0 {
+        for (name, chain) in &self.chains {
             let jumps = chain.rules.iter().flat_map(|(_, rule)| &rule.jumps);
             targets.extend(jumps.map(|target| ChainName::new(&name.table, target)));
         }
         let may_be_attached = |name: &ChainName| {
             !targets.contains(name) && !OTHER_CHAINS.iter().any(|part| name.chain.to_lowercase().contains(part))
         };
-        let entrances = self.0.iter().filter(|(name, chain)| chain.is_inbound.unwrap_or_else(|| may_be_attached(name)));
+        let entrances = self.chains.iter().filter(|(name, chain)| match self.direction {
+            Direction::Inbound => chain.is_on_path.unwrap_or_else(|| may_be_attached(name)),
+            Direction::Replies => self.is_first(name, chain),
+        });
         entrances.map(|(name, _)| name.clone()).collect()
     }
 
     /// The file of a rule that may limit the server's clients.
     pub(super) fn find_limit(&self) -> Option<String> {
+        // Many hosts limit only the connections that they open themselves.
+        if self.direction == Direction::Replies {
+            self.find_refusal()?;
+        }
         let mut pending = self.entrances();
         let mut seen = BTreeSet::new();
         while let Some(name) = pending.pop() {
-            let Some(chain) = self.0.get(&name).filter(|_| seen.insert(name.clone())) else { continue };
+            let Some(chain) = self.chains.get(&name).filter(|_| seen.insert(name.clone())) else { continue };
             for (path, rule) in chain.rules.iter().filter(|(_, rule)| rule.may_apply()) {
                 if rule.may_limit() {
                     return Some(path.clone());

@@ -5,6 +5,7 @@ use roxmltree::Node;
 use super::chains::{RuleVerdict, SavedChains};
 use super::iptables;
 use super::ports::{ServerPorts, are_other_protocols, has_tcp};
+use super::replies::Direction;
 use crate::openssh::host::{self, HostFiles, values_of};
 use crate::report::Obstacle;
 
@@ -174,7 +175,7 @@ impl Firewalld<'_> {
                 ["DROP", "REJECT"].contains(&target)
             }
             "policy" => return false,
-            _ => return self.direct_rules(root).find_refusal().is_some(),
+            _ => return Direction::BOTH.iter().any(|way| self.direct_rules(root, *way).find_refusal().is_some()),
         };
         let refuses = |rule: Node<'_, '_>| {
             !self.is_other_traffic(rule) && elements(rule).any(|part| ["drop", "reject"].contains(&name_of(part)))
@@ -182,8 +183,8 @@ impl Firewalld<'_> {
         elements(root).any(refuses) || (is_closed && !elements(root).any(|part| self.opens_port(part)))
     }
 
-    fn direct_rules(&self, direct: Node<'_, '_>) -> SavedChains {
-        let mut chains = SavedChains::default();
+    fn direct_rules(&self, direct: Node<'_, '_>, direction: Direction) -> SavedChains {
+        let mut chains = SavedChains::new(direction);
         let mut rules: Vec<_> = elements(direct).filter(|element| name_of(*element) != "chain").collect();
         rules.sort_by_cached_key(|element| position_of(*element));
         let places: Vec<_> = rules.iter().map(|rule| (rule.attribute("chain"), position_of(*rule))).collect();
@@ -258,7 +259,7 @@ pub(super) fn find_limit(files: &dyn HostFiles, ports: &ServerPorts) -> Result<O
             match name_of(root) {
                 "zone" => firewalld.is_harmless_zone(root, path.ends_with(&format!("/{default_zone}.xml"))),
                 "policy" => firewalld.is_harmless_policy(root),
-                "direct" => firewalld.direct_rules(root).find_limit().is_none(),
+                "direct" => Direction::BOTH.iter().all(|way| firewalld.direct_rules(root, *way).find_limit().is_none()),
                 _ => false,
             }
         });

@@ -1,7 +1,8 @@
 //! Reads rules in the format of `iptables-save`, which ufw and firewalld's direct rules also use.
 
 use super::chains::{ChainName, RuleFacts, RuleVerdict, SavedChains};
-use super::ports::{ServerPorts, are_other_protocols, has_new_state, has_tcp, is_loopback};
+use super::ports::{ServerPorts, are_other_protocols, has_new_state, has_tcp, is_link_local, is_loopback};
+use super::replies::Direction;
 use crate::openssh::host::{self, HostFiles};
 use crate::report::Obstacle;
 
@@ -112,7 +113,7 @@ fn note_effect(facts: &mut RuleFacts, option: &RuleOption<'_>, ports: &ServerPor
     }
 }
 
-fn facts_of(options: &[RuleOption<'_>], ports: &ServerPorts) -> RuleFacts {
+fn facts_of(options: &[RuleOption<'_>], ports: &ServerPorts, direction: Direction) -> RuleFacts {
     let mut facts = RuleFacts::default();
     let limits_rate = options.iter().any(|option| option.name == "--hitcount" && option.values != ["1"])
         && options.iter().all(|option| option.values != ["ACCEPT"]);
@@ -129,6 +130,12 @@ fn facts_of(options: &[RuleOption<'_>], ports: &ServerPorts) -> RuleFacts {
             "--dport" | "--dports" | "--destination-port" | "--destination-ports" => {
                 facts.names_port = true;
                 facts.is_for_other_traffic |= ports.never_match(value, *is_negated);
+            }
+            "--sport" | "--sports" | "--source-port" | "--source-ports" if direction == Direction::Replies => {
+                facts.test_client_port(value, *is_negated);
+            }
+            "-d" | "--destination" if direction == Direction::Replies && !is_negated && is_link_local(value) => {
+                facts.is_for_other_traffic = true;
             }
             "-i" | "--in-interface" if value == "lo" && !is_negated => facts.is_for_loopback = true,
             "-s" | "--source" | "-d" | "--destination" if !is_negated && is_loopback(value) => {
@@ -151,16 +158,18 @@ fn facts_of(options: &[RuleOption<'_>], ports: &ServerPorts) -> RuleFacts {
 
 /// Adds a command such as `-A INPUT -j DROP`. `table` applies unless the command names another.
 pub(super) fn add_command(chains: &mut SavedChains, path: &str, table: &str, command: &str, ports: &ServerPorts) {
-    let options = options_of(command).unwrap_or_default();
+    let direction = chains.direction;
+    let command = direction.view(command);
+    let options = options_of(&command).unwrap_or_default();
     let value_of = |names: &[&str]| options.iter().find(|option| names.contains(&option.name))?.values.first().copied();
     let table = value_of(&["-t", "--table"]).unwrap_or(table);
     match value_of(&["-A", "-I", "--append", "--insert"]) {
         // Docker exempts its own bridges from the forwarding of published ports.
         Some("DOCKER") if table == "nat" && value_of(&["-j"]) == Some("RETURN") => {}
         Some(chain) if value_of(&["-I", "--insert"]).is_some() => {
-            chains.insert(&ChainName::new(table, chain), path, facts_of(&options, ports));
+            chains.insert(&ChainName::new(table, chain), path, facts_of(&options, ports, direction));
         }
-        Some(chain) => chains.add(&ChainName::new(table, chain), path, facts_of(&options, ports)),
+        Some(chain) => chains.add(&ChainName::new(table, chain), path, facts_of(&options, ports, direction)),
         None if let Some(policy) = options.iter().find(|option| option.name == "-P") => {
             if let [chain, target] = policy.values[..] {
                 chains.set_policy(&ChainName::new(table, chain), path, target);
@@ -172,8 +181,13 @@ pub(super) fn add_command(chains: &mut SavedChains, path: &str, table: &str, com
     }
 }
 
-fn read(files: &dyn HostFiles, paths: &[&str], ports: &ServerPorts) -> Result<SavedChains, Obstacle> {
-    let mut chains = SavedChains::default();
+fn read(
+    files: &dyn HostFiles,
+    paths: &[&str],
+    ports: &ServerPorts,
+    direction: Direction,
+) -> Result<SavedChains, Obstacle> {
+    let mut chains = SavedChains::new(direction);
     for path in paths {
         let text = host::read(files, path)?.unwrap_or_default();
         let mut table = "filter";
@@ -202,28 +216,51 @@ pub(super) fn rule_files() -> Vec<&'static str> {
 }
 
 pub(super) fn find_limit(files: &dyn HostFiles, ports: &ServerPorts) -> Result<Option<String>, Obstacle> {
-    Ok(read(files, &rule_files(), ports)?.find_limit())
+    // The rules of one file may accept the replies that another refuses.
+    for path in rule_files() {
+        if let Some(path) = read(files, &[path], ports, Direction::Replies)?.find_limit() {
+            return Ok(Some(path));
+        }
+    }
+    Ok(read(files, &rule_files(), ports, Direction::Inbound)?.find_limit())
 }
 
 /// A port that only IPv6 cannot reach is still open to everybody.
 pub(super) fn find_refusal(files: &dyn HostFiles, port: &ServerPorts) -> Result<Option<String>, Obstacle> {
-    for path in IPV4_RULES {
-        if let Some(path) = read(files, &[path], port)?.find_refusal() {
+    for direction in Direction::BOTH {
+        for path in IPV4_RULES {
+            if let Some(path) = read(files, &[path], port, direction)?.find_refusal() {
+                return Ok(Some(path));
+            }
+        }
+        if let Some(path) = find_refusal_by_ufw(files, port, direction)? {
             return Ok(Some(path));
         }
     }
+    Ok(None)
+}
+
+fn find_refusal_by_ufw(
+    files: &dyn HostFiles,
+    port: &ServerPorts,
+    direction: Direction,
+) -> Result<Option<String>, Obstacle> {
     let settings = host::read(files, UFW_SETTINGS)?.unwrap_or_default();
     if !host::values_of(&settings, "ENABLED").any(|value| value.eq_ignore_ascii_case("yes")) {
         return Ok(None);
     }
 
     // ufw makes these jumps and its policy when it starts.
-    let mut chains = read(files, &UFW_IPV4_RULES, port)?;
+    let [first, _] = direction.first_chains();
+    let mut chains = read(files, &UFW_IPV4_RULES, port, direction)?;
     for part in ["before", "user", "after"] {
-        add_command(&mut chains, UFW_SETTINGS, "filter", &format!("-A INPUT -j ufw-{part}-input"), port);
+        let jump = format!("-A {first} -j ufw-{part}-{}", first.to_ascii_lowercase());
+        add_command(&mut chains, UFW_SETTINGS, "filter", &jump, port);
     }
     let defaults = host::read(files, "/etc/default/ufw")?.unwrap_or_default();
-    let policy = host::values_of(&defaults, "DEFAULT_INPUT_POLICY").last().unwrap_or("DROP");
-    chains.set_policy(&ChainName::new("filter", "INPUT"), UFW_SETTINGS, policy);
+    let name = format!("DEFAULT_{first}_POLICY");
+    let usual = if direction == Direction::Inbound { "DROP" } else { "ACCEPT" };
+    let policy = host::values_of(&defaults, &name).last().unwrap_or(usual);
+    chains.set_policy(&ChainName::new("filter", first), UFW_SETTINGS, policy);
     Ok(chains.find_refusal())
 }

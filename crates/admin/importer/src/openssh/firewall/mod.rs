@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `ports` | the ports of a server, and those of a rule |
 //! | `chains` | the rules that a connection may meet |
+//! | `replies` | the same rules, read for the server's replies |
 //! | `iptables` | the rules of iptables and ufw |
 //! | `nftables`, `nftables_rule` | the scripts of nftables, and one of their rules |
 //! | `firewalld` | zones, policies and direct rules |
@@ -18,6 +19,7 @@ mod iptables;
 mod nftables;
 mod nftables_rule;
 mod ports;
+mod replies;
 mod scripts;
 
 use self::ports::split_address;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::chains::{ChainName, RuleFacts, SavedChains};
 use super::nftables_rule::{self, elements_of};
 use super::ports::ServerPorts;
+use super::replies::Direction;
 use crate::openssh::host::{self, HostFiles};
 use crate::report::{Obstacle, undecided};
 use crate::wildcards;
@@ -240,7 +241,12 @@ impl ScriptReader<'_> {
     }
 }
 
-fn read(files: &dyn HostFiles, paths: &[&str], ports: &ServerPorts) -> Result<SavedChains, Obstacle> {
+fn read(
+    files: &dyn HostFiles,
+    paths: &[&str],
+    ports: &ServerPorts,
+    direction: Direction,
+) -> Result<SavedChains, Obstacle> {
     let mut reader = ScriptReader {
         files,
         files_read: 0,
@@ -248,14 +254,14 @@ fn read(files: &dyn HostFiles, paths: &[&str], ports: &ServerPorts) -> Result<Sa
         variables: BTreeMap::new(),
         sets: BTreeMap::new(),
         changes: Vec::new(),
-        chains: SavedChains::default(),
+        chains: SavedChains::new(direction),
     };
     for path in paths {
         reader.blocks.clear();
         reader.read(path, &host::read(files, path)?.unwrap_or_default(), 0)?;
     }
     let mut chains = reader.chains;
-    let facts_of = |words: &[String]| nftables_rule::facts_of(words, &reader.sets, ports);
+    let facts_of = |words: &[String]| nftables_rule::facts_of(words, &reader.sets, ports, direction);
     for (path, change) in &reader.changes {
         match change {
             ScriptChange::Append(chain, words) => chains.add(chain, path, facts_of(words)),
@@ -268,17 +274,20 @@ fn read(files: &dyn HostFiles, paths: &[&str], ports: &ServerPorts) -> Result<Sa
 }
 
 pub(super) fn find_limit(files: &dyn HostFiles, ports: &ServerPorts) -> Result<Option<String>, Obstacle> {
-    Ok(read(files, &SCRIPTS, ports)?.find_limit())
+    let inbound = read(files, &SCRIPTS, ports, Direction::Inbound)?.find_limit();
+    Ok(inbound.or(read(files, &SCRIPTS, ports, Direction::Replies)?.find_limit()))
 }
 
 /// A port that only IPv6 cannot reach is still open to everybody.
 pub(super) fn find_refusal(files: &dyn HostFiles, port: &ServerPorts) -> Result<Option<String>, Obstacle> {
     // The host may load only one of the scripts, so the rules of another open nothing.
     for path in SCRIPTS {
-        let mut chains = read(files, &[path], port)?;
-        chains.remove_tables(|table| table.starts_with("ip6 "));
-        if let Some(path) = chains.find_refusal() {
-            return Ok(Some(path));
+        for direction in Direction::BOTH {
+            let mut chains = read(files, &[path], port, direction)?;
+            chains.remove_tables(|table| table.starts_with("ip6 "));
+            if let Some(path) = chains.find_refusal() {
+                return Ok(Some(path));
+            }
         }
     }
     Ok(None)

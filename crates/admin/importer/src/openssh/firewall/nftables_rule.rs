@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::chains::{RuleFacts, RuleVerdict};
-use super::ports::{ServerPorts, are_other_protocols, has_new_state, has_tcp, is_loopback};
+use super::ports::{ServerPorts, are_other_protocols, has_new_state, has_tcp, is_link_local, is_loopback};
+use super::replies::Direction;
 
 /// Words of statements that treat every client alike.
 const NEUTRAL_WORDS: &str = "accept drop reject return continue counter log limit over packets bytes tcp reset";
@@ -62,6 +63,7 @@ struct RuleReader<'a> {
     facts: RuleFacts,
     sets: &'a BTreeMap<String, Vec<String>>,
     ports: &'a ServerPorts,
+    direction: Direction,
 }
 
 impl RuleReader<'_> {
@@ -115,6 +117,15 @@ impl RuleReader<'_> {
             }
             ["tcp" | "th", "dport", rest @ ..] => {
                 comparison(rest).inspect(|test| self.test_port(test)).map(|test| test.rest)
+            }
+            ["tcp" | "th", "sport", rest @ ..] if self.direction == Direction::Replies => {
+                let test = comparison(rest)?;
+                self.facts.test_client_port(&elements_of(test.value), test.is_negated);
+                Some(test.rest)
+            }
+            ["ip", "daddr", address, rest @ ..] if self.direction == Direction::Replies && is_link_local(address) => {
+                self.facts.is_for_other_traffic = true;
+                Some(rest)
             }
             ["iif" | "iifname", rest @ ..]
             | ["meta", "iif" | "iifname", rest @ ..]
@@ -180,9 +191,15 @@ impl RuleReader<'_> {
     }
 }
 
-pub(super) fn facts_of(words: &[String], sets: &BTreeMap<String, Vec<String>>, ports: &ServerPorts) -> RuleFacts {
+pub(super) fn facts_of(
+    words: &[String],
+    sets: &BTreeMap<String, Vec<String>>,
+    ports: &ServerPorts,
+    direction: Direction,
+) -> RuleFacts {
+    let words: Vec<String> = words.iter().map(|word| direction.view(word)).collect();
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let mut reader = RuleReader { facts: RuleFacts::default(), sets, ports };
+    let mut reader = RuleReader { facts: RuleFacts::default(), sets, ports, direction };
     let mut rest = words.as_slice();
     while let [first, behind @ ..] = rest {
         rest = reader.read_part(rest).unwrap_or_else(|| {

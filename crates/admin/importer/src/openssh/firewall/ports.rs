@@ -101,9 +101,21 @@ pub(super) fn is_loopback(address: &str) -> bool {
     ["127.0.0.0/8", "127.0.0.1/8", "127.0.0.1/32", "127.0.0.1", "::1", "::1/128"].contains(&address)
 }
 
+/// Whether the address lies in 169.254.0.0/16, where cloud hosts protect the services of their provider.
+pub(super) fn is_link_local(address: &str) -> bool {
+    let (host, bits) = address.split_once('/').unwrap_or((address, "32"));
+    host.parse::<std::net::Ipv4Addr>().is_ok_and(|host| host.is_link_local())
+        && bits.parse().is_ok_and(|bits: u8| bits >= 16)
+}
+
 impl ServerPorts {
     pub(in crate::openssh) fn of(ports: &[u16]) -> Self {
         Self(ports.iter().map(|port| *port..=*port).collect())
+    }
+
+    /// The ports from which Linux, Windows and macOS connect.
+    pub(super) fn of_clients() -> Self {
+        Self(vec![32768..=u16::MAX])
     }
 
     /// Adds a port or a range such as `4000-4100`, which may follow an address and a colon.

@@ -378,3 +378,35 @@ fn the_report_names_the_rule_files_that_were_read() {
     let host = Host::new().with("/etc/iptables.rules", "-A INPUT -j ACCEPT").with(ZONE, "<zone/>");
     assert!(report(host).contains("read only from /etc/iptables.rules, /etc/firewalld."));
 }
+
+#[test]
+fn rules_that_drop_the_replies_to_some_clients_disable_accounts() {
+    let nft = |rules: &str| format!("table inet t {{ chain out {{ type filter hook output priority 0; {rules}\n}}\n}}");
+    let limiting = [
+        (IPTABLES, "-A OUTPUT ! -d 192.0.2.0/24 -p tcp --sport 22 -j DROP"),
+        (IPTABLES, ":OUTPUT DROP [0:0]\n-A OUTPUT -d 192.0.2.0/24 -j ACCEPT"),
+        (IPTABLES, ":OUTPUT DROP [0:0]\n-A OUTPUT -m state --state NEW -j ACCEPT"),
+        ("/etc/iptables/rules.v6", "-A OUTPUT ! -d 2001:db8::/32 -j DROP"),
+        (NFTABLES, &nft("ip daddr != 192.0.2.0/24 tcp sport 22 drop")),
+        (NFTABLES, &nft("policy drop; ip daddr 192.0.2.0/24 accept")),
+        (DIRECT, "<direct><rule table='filter' chain='OUTPUT'>! -d 192.0.2.1 -j DROP</rule></direct>"),
+    ];
+    assert_enabled(false, &limiting);
+
+    let harmless = [
+        (
+            IPTABLES,
+            ":OUTPUT DROP [0:0]\n-A OUTPUT -m state --state RELATED,ESTABLISHED -j ACCEPT\n-A OUTPUT -d 192.0.2.1 -j DROP",
+        ),
+        (
+            IPTABLES,
+            ":OUTPUT DROP [0:0]\n-A OUTPUT -o lo -j ACCEPT\n-A OUTPUT -p tcp --sport 22 --dport 1024: -j ACCEPT",
+        ),
+        (IPTABLES, "-A OUTPUT ! -d 192.0.2.1 -p tcp --dport 25 -j REJECT\n-A OUTPUT -m state --state NEW -j DROP"),
+        (IPTABLES, "-A OUTPUT -d 169.254.169.254 -m owner ! --uid-owner 0 -j DROP"),
+        ("/etc/iptables/rules.v6", ":OUTPUT DROP [0:0]"),
+        (NFTABLES, &nft("policy drop; ct state { established, related } accept; ip daddr 192.0.2.1 accept")),
+        (NFTABLES, &nft("ip daddr != 192.0.2.1 tcp dport 25 drop")),
+    ];
+    assert_enabled(true, &harmless);
+}
