@@ -49,6 +49,11 @@ fn starts_like_iban(text: &str) -> bool {
         && !text.starts_with("RF")
 }
 
+/// Whether the row names an account by its IBAN, as a payment does.
+pub(crate) fn has_iban(row: &Row) -> bool {
+    texts_of(row).iter().any(|text| starts_like_iban(text) && is_account(text))
+}
+
 fn is_account(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_digit() || byte.is_ascii_uppercase() || b" -".contains(&byte))
         && text.bytes().filter(u8::is_ascii_digit).count() >= ACCOUNT_DIGITS_MIN

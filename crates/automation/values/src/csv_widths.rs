@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 
 use crate::csv::{column_of, texts_of};
 use crate::csv_shifts::is_figure;
+use crate::csv_short_rows::ShortRowSearch;
 use crate::remarks::{RowRemark, RowRemarks};
 use crate::rows::{Row, RowSource};
 use crate::{ReadError, ReadPosition, ReadProblem};
@@ -41,6 +42,7 @@ pub(crate) struct WidthSearch {
     joined: Option<ReadPosition>,
     /// The first row that no column of numbers explains.
     evident: Option<(ReadPosition, ReadProblem)>,
+    short_rows: ShortRowSearch,
 }
 
 pub(crate) fn has_digits(text: &str, counts: RangeInclusive<usize>) -> bool {
@@ -161,6 +163,7 @@ impl WidthSearch {
     }
 
     pub(crate) fn add_entry(&mut self, row: &Row, source: &RowSource) {
+        self.short_rows.add_entry(row, source);
         let Some((column, _)) = source.span() else { return };
         let texts = texts_of(row);
         self.note_joined_entries(row, &texts, column);
@@ -193,6 +196,7 @@ impl WidthSearch {
 
     /// A shift may also have moved the field that the sum's condition tests.
     pub(crate) fn add_unchosen(&mut self, row: &Row, source: &RowSource) {
+        self.short_rows.add_unchosen(row, source);
         let Some((column, _)) = source.span().filter(|_| source.required_texts().next().is_some()) else { return };
         let texts = texts_of(row);
         self.note_joined_entries(row, &texts, column);
@@ -232,6 +236,7 @@ impl WidthSearch {
     }
 
     pub(crate) fn finish(&self, remarks: &mut RowRemarks) -> Result<(), ReadError> {
+        self.short_rows.finish(remarks);
         let grouped = self.grouped.filter(|_| self.has_cents);
         for (remark, found) in [(RowRemark::PossiblyJoined, self.joined), (RowRemark::PossiblyGrouped, grouped)] {
             if let Some(position) = found {

@@ -10,7 +10,7 @@
 //! | `rows` | the fields of rows, and the conditions that choose rows |
 //! | `row_types` | the types of rows that a condition may leave out without a decision |
 //! | `csv`, `records` | the rows of these formats |
-//! | `csv_totals`, `csv_outliers`, `csv_currencies`, `csv_delimiters`, `csv_shifts`, `csv_widths`, `line_layout` | the rows that would make a sum wrong |
+//! | `csv_totals`, `csv_outliers`, `csv_currencies`, `csv_delimiters`, `csv_shifts`, `csv_short_rows`, `csv_widths`, `line_layout` | the rows that would make a sum wrong |
 //! | `remarks` | doubtful rows that do not fail the file |
 //! | `summed_rows` | the rows that went into each sum |
 //! | `error` | failures, and their positions |
@@ -20,6 +20,7 @@ mod csv_currencies;
 mod csv_delimiters;
 mod csv_outliers;
 mod csv_shifts;
+mod csv_short_rows;
 mod csv_totals;
 mod csv_widths;
 mod decimal;

@@ -13,6 +13,7 @@ pub(crate) enum RowRemark {
     PossibleBalance,
     PossiblyJoined,
     PossiblyShifted,
+    PossiblyShort,
     PossiblySplit,
     PossiblyGrouped,
     PossibleOtherDelimiter,
@@ -78,6 +79,7 @@ impl RowRemarks {
                 RowRemark::PossiblyShifted => {
                     "has more columns than the header or other entries, so its fields may be shifted"
                 }
+                RowRemark::PossiblyShort => "left out, but has too few columns, and an amount left of the summed one",
                 RowRemark::PossiblySplit => "the amount and the next field were read as two numbers, but may be one",
                 RowRemark::PossiblyGrouped => "the amount was read with three decimals, but they may be thousands",
                 RowRemark::PossibleOtherDelimiter => "may be an entry with another delimiter, which would be missing",

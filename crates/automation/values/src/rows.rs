@@ -5,8 +5,8 @@ use std::borrow::Cow;
 
 use crate::csv_currencies::FirstCurrencies;
 use crate::csv_delimiters::DelimiterSearch;
-use crate::csv_outliers::OutlierSearch;
-use crate::csv_totals::{RowRole, TotalRows, is_summary};
+use crate::csv_outliers::{OutlierSearch, has_iban};
+use crate::csv_totals::{RowRole, TotalRows, is_currency, is_summary};
 use crate::csv_widths::WidthSearch;
 use crate::error::Mistake;
 use crate::line_layout::{LineCheck, characters_in, possible_lengths};
@@ -349,7 +349,7 @@ fn has_number(rows: &dyn Rows, row: &Row) -> bool {
 }
 
 /// Whether a word has the form of `50.00`.
-fn has_cents(text: &str) -> bool {
+pub(crate) fn has_cents(text: &str) -> bool {
     text.split_whitespace().any(|word| {
         let cents = word.rsplit_once(['.', ',']).unwrap_or_default().1;
         resembles_amount(word) && cents.len() == 2 && cents.bytes().all(|digit| digit.is_ascii_digit())
@@ -397,6 +397,13 @@ impl UnchosenRow<'_> {
         })
     }
 
+    /// Whether the row has a text beside its amount, and lacks at most its type.
+    fn is_full(&self) -> bool {
+        let texts = crate::csv::texts_of(self.row);
+        let is_name = |text: &str| text.contains(char::is_alphabetic) && !is_summary(text) && !is_currency(text);
+        texts.iter().filter(|text| text.trim().is_empty()).count() <= 1 && texts.iter().any(|text| is_name(text.trim()))
+    }
+
     fn has_readable_amount(&self) -> bool {
         self.sums().any(|(wanted, source)| source.has_amount(self.rows, self.row, wanted))
     }
@@ -413,9 +420,12 @@ impl UnchosenRow<'_> {
 
     /// `totals` are those that a trailer may repeat. A file without a header has no trailer.
     fn note(&self, is_first: bool, is_last: bool, role: RowRole, totals: Option<&[Tally]>, remarks: &mut RowRemarks) {
+        // A payment may equal the sum of the others.
+        let has_payee = self.is_csv && has_iban(self.row);
         let is_header_or_trailer = self.sources.iter().any(|source| source.chooses_by_place(is_first, is_last))
-            || (is_last && totals.is_some_and(|tallies| self.equals_a_sum(tallies)));
-        let place = RowPlace { is_first, is_last, may_be_total: role != RowRole::Entry, is_header_or_trailer };
+            || (is_last && !has_payee && totals.is_some_and(|tallies| self.equals_a_sum(tallies)));
+        let may_be_total = role != RowRole::Entry && !(role == RowRole::EqualToSum && (has_payee || self.is_full()));
+        let place = RowPlace { is_first, is_last, may_be_total, is_header_or_trailer };
         let found = self.sums().filter_map(|(_, source)| source.omission(self.rows, self.row, place)).max();
         let is_listed = || self.sums().any(|(_, source)| source.excludes_on_purpose(self.rows, self.row));
         let Some(remark) = found.filter(|_| !is_listed()) else { return };

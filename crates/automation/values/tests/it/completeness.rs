@@ -359,3 +359,20 @@ fn headers_trailers_and_the_other_side_of_a_statement_need_no_decision() {
         assert_eq!((found["a"].as_str(), remarks.needs_decision()), ("100", false), "{values} in {file}");
     }
 }
+
+#[test]
+fn a_row_that_may_be_a_lost_payment_needs_a_decision() {
+    const IBAN: &str = "DE02120300000000202051";
+    for (values, file, is_doubted) in [
+        ("a=sum(d[a=D])", format!("a;b;c;d\nD;Ann;DE89370400440532013000;900.00\n;Cy;{IBAN};900.00"), true),
+        ("a=sum(c[a=D])", "a;b;c\nD;Ann;900.00\n;Cy;900.00".to_owned(), true),
+        ("a=sum(d[a=D])", format!("a;b;c;d\nD;Ann;{IBAN};900.00\n;;;900.00"), false),
+        ("a=sum(c[c!=])", format!("a;b;c;d\nAnn;{IBAN};100.10;\nBob;40.00;\nCy;{IBAN};5.00;"), true),
+        ("a=sum(c[c!=])", "a;b;c\nAnn;;100.10\nBob;40.00\nCy;;5.00".to_owned(), false),
+        ("a=sum(c[c!=])", format!("a;b;c;d\nAnn;{IBAN};100.10;\nBob;{IBAN};;40.00"), false),
+    ] {
+        let mut remarks = RowRemarks::default();
+        reading(CSV, "", values).read_with_remarks(&mut file.as_bytes(), &mut remarks).unwrap();
+        assert_eq!(remarks.needs_decision(), is_doubted, "{values} in {file}");
+    }
+}
