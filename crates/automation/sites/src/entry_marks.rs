@@ -94,7 +94,11 @@ pub(crate) fn is_younger_than(file: &RemoteFile, age: Duration) -> bool {
 impl Session {
     /// Whether the server may queue several messages under one name.
     pub fn may_be_mailbox(&self) -> bool {
-        self.is_sftp_or_ftps() || self.kind().scheme() == "https"
+        self.is_sftp_or_ftps() || self.is_webdav()
+    }
+
+    pub fn is_webdav(&self) -> bool {
+        self.kind().scheme() == "https"
     }
 
     /// Data sets do not count, because they are not in folders.

@@ -37,7 +37,7 @@
 //! | `protocol` | the operations that each kind of site provides |
 //! | `sftp` | SFTP |
 //! | `ftps` | FTP over TLS |
-//! | `webdav` | WebDAV and plain HTTPS |
+//! | `webdav`, `web_pages` | WebDAV and plain HTTPS; a gateway's page in place of a file |
 //! | `s3` | S3 |
 //! | `azure` | Azure Blob Storage |
 //! | `smb` | Windows shares |
@@ -102,6 +102,7 @@ mod throttle;
 mod transfer_options;
 mod upload;
 mod upload_journal;
+mod web_pages;
 mod webdav;
 mod whole_file;
 mod wording;

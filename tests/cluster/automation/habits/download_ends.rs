@@ -150,3 +150,41 @@ async fn the_result_names_a_short_download_whose_name_was_opened_again() -> Resu
     assert!(dead.contains("its name was opened again"), "{dead}");
     Ok(())
 }
+
+#[tokio::test]
+async fn a_webdav_body_that_is_longer_than_listed_is_held_and_stays() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    let _bank = scene.sender("bank", "", &[]).await?;
+    scene.run("route set alice --step 'send site=bank'").await?;
+    let error = Habit::Substitutes(200, "content-type", "application/json");
+    let server = HabitServer::start(ServerKind::WebDav, &[error]).await?;
+    server.put("box/pay", "1");
+    scene.add_site("gateway", &server, serde_json::json!({})).await?;
+    scene
+        .run("schedule set alice gateway --every 1m --paused --step 'fetch site=gateway deletes stable_for=0s'")
+        .await?;
+    run(&scene, "gateway").await?;
+    scene.shows("queue list --state held", "incomplete").await?;
+    assert!(dead_letters(&scene).await?.contains("longer than listed"));
+    assert_eq!(server.ledger().remaining.len(), 1);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_retry_removes_the_marker_whose_removal_was_interrupted() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    scene.run("param set EventQueue.maxRetryCount 0").await?;
+    let answer = FaultAnswer::Disconnect;
+    let cut = Fault { operation: Operation::Delete, after: 0, times: 1, takes_effect: false, answer };
+    let server = HabitServer::start(ServerKind::Sftp, &[Habit::Fault(cut)]).await?;
+    server.put("box/pay", "1");
+    server.put("box/pay.ok", "");
+    scene.add_site("cut", &server, serde_json::json!({})).await?;
+    scene.run("schedule set alice cut --every 1m --paused --step 'fetch site=cut deletes marker={name}.ok'").await?;
+    for _ in 0..2 {
+        run(&scene, "cut").await?;
+    }
+    assert_eq!(contents(&scene).await?, ["1"]);
+    assert_eq!(server.ledger().remaining.len(), 0);
+    Ok(())
+}

@@ -24,6 +24,7 @@ use crate::oauth::with_token;
 use crate::protocol::{FolderEntries, Incoming, ObjectSite, SiteProtocol, StagedParts};
 use crate::site::SiteContext;
 use crate::throttle::{authentic_contents, reporting, signalling, within};
+use crate::web_pages::{is_whole_page, may_be_html, without_page};
 use crate::{CommitOutcome, Delivery, RemoteFile, Source};
 
 /// The headers that no setting may name.
@@ -343,13 +344,17 @@ impl SiteProtocol for ApiClient {
                     file.path
                 )));
             }
+            let refusal = SiteError::Unexpected(format!("the server returned a web page instead of {:?}", file.path));
             if is_web_page(&response) && !file.path.contains(".htm") {
-                return Err(SiteError::Unexpected(format!(
-                    "the server returned a web page instead of {:?}",
-                    file.path
-                )));
+                return Err(refusal);
             }
-            self.site.http.incoming(response, offset)
+            // An API has no sizes, and its names need no ending.
+            let is_unchecked = header(&response, "content-type").is_empty() && offset == 0 && !may_be_html(&file.path);
+            let mut incoming = self.site.http.incoming(response, offset)?;
+            if is_unchecked {
+                incoming.pieces = without_page(incoming.pieces, 0, is_whole_page, refusal);
+            }
+            Ok(incoming)
         })
     }
 

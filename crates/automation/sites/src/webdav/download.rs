@@ -9,11 +9,8 @@ use crate::http::{complete_length, header};
 use crate::protocol::Incoming;
 use crate::site::SiteContext;
 use crate::throttle::{Pieces, at_least};
+use crate::web_pages::{is_html, is_whole_page, may_be_html, without_page};
 
-/// The part of a body that is searched for the tags of a web page.
-const HEAD_BYTES: usize = 1024;
-/// A web page without `<html>` begins with one of these tags.
-const FIRST_TAGS: &str = "!doctype head script iframe h1 h2 div font table a style title b body br p center meta";
 /// Other values of `Content-Encoding`, such as `UTF-8` or `aws-chunked`, are mistakes or leftovers of an upload.
 const COMPRESSIONS: [&str; 7] = ["gzip", "x-gzip", "deflate", "br", "zstd", "compress", "x-compress"];
 
@@ -37,12 +34,18 @@ pub(super) fn read_download(
         incoming.pieces = at_least(incoming.pieces, length.saturating_sub(offset));
     }
     incoming.announced_end = stated.or(incoming.announced_end);
-    let Some(suspicion) = suspicion else { return Ok(incoming) };
     let lacks_size = site.config.settings.skip_size;
+    let Some(suspicion) = suspicion else {
+        if offset == 0 && !may_be_html(&file.path) {
+            let refusal = Suspicion::WebPage.refusal(file, true);
+            incoming.pieces = without_page(incoming.pieces, file.length, is_whole_page, refusal);
+        }
+        return Ok(incoming);
+    };
     // Resuming would join the beginning of the wrong body to the rest of the file.
     let refusal = suspicion.refusal(file, lacks_size);
     incoming.pieces = match suspicion {
-        Suspicion::WebPage if lacks_size && offset == 0 => without_page(incoming.pieces, file.length, refusal),
+        Suspicion::WebPage if lacks_size && offset == 0 => without_page(incoming.pieces, file.length, is_html, refusal),
         Suspicion::Encoding(_) if lacks_size && may_be_archive => incoming.pieces,
         _ => exactly(incoming.pieces, file.length.saturating_sub(offset), refusal),
     };
@@ -91,27 +94,6 @@ fn may_be_archive(path: &str, content_type: &str) -> bool {
     path.to_ascii_lowercase().ends_with("gz") && !is_type_of_page(content_type)
 }
 
-fn is_html(head: &[u8]) -> bool {
-    let text = String::from_utf8_lossy(head).to_ascii_lowercase();
-    let start = text.trim_start_matches('\u{feff}').trim_start();
-    let first_tag = start.strip_prefix('<').and_then(|rest| rest.split([' ', '\t', '\r', '\n', '>', '/']).next());
-    text.contains("<html") || FIRST_TAGS.split(' ').any(|tag| Some(tag) == first_tag)
-}
-
-/// Fails at the end of a body that is HTML, unless it has the listed size.
-fn without_page(pieces: Pieces, listed_bytes: u64, refusal: SiteError) -> Pieces {
-    let start = (pieces, Vec::new(), 0, refusal);
-    stream::try_unfold(start, move |(mut pieces, mut head, bytes, refusal)| async move {
-        let Some(piece) = pieces.try_next().await? else {
-            return if bytes != listed_bytes && is_html(&head) { Err(refusal) } else { Ok(None) };
-        };
-        head.extend_from_slice(&piece[..piece.len().min(HEAD_BYTES - head.len())]);
-        let bytes = bytes + piece.len() as u64;
-        Ok(Some((piece, (pieces, head, bytes, refusal))))
-    })
-    .boxed()
-}
-
 fn exactly(pieces: Pieces, bytes: u64, refusal: SiteError) -> Pieces {
     stream::try_unfold((pieces, bytes, refusal), |(mut pieces, left, refusal)| async move {
         match pieces.try_next().await? {
@@ -134,15 +116,5 @@ mod tests {
     fn a_compressed_web_page_is_no_archive() {
         assert!(may_be_archive("pay.csv.gz", "text/csv"));
         assert!(!may_be_archive("pay.csv.gz", "text/html; charset=utf-8"));
-    }
-
-    #[test]
-    fn only_the_tags_of_a_web_page_count_as_html() {
-        for page in ["\u{feff}\n<!DOCTYPE html>", "<p>Maintenance", "<?xml version='1.0'?><HTML lang='en'>"] {
-            assert!(is_html(page.as_bytes()), "{page}");
-        }
-        for file in ["", "Name,Amount", "<?xml version='1.0'?><Document>", "<Payments>"] {
-            assert!(!is_html(file.as_bytes()), "{file}");
-        }
     }
 }

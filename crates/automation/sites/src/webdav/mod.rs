@@ -107,10 +107,19 @@ impl WebDavClient {
     async fn send_move(&self, from: &str, to: &str, overwrites: bool, etag: &str) -> Result<()> {
         let request = if_match(self.request("MOVE", from), etag).header("destination", self.url(to));
         let request = request.header("overwrite", if overwrites { "T" } else { "F" });
-        if self.send(request, to).await?.status() == StatusCode::ACCEPTED {
+        let answer = self.send(request, to).await?;
+        if answer.status() == StatusCode::ACCEPTED {
             return Err(SiteError::Interrupted(format!("the server has only queued the rename to {to:?}")));
         }
-        Ok(())
+        self.check_departure(&answer, from).await
+    }
+
+    /// Some servers confirm a MOVE or DELETE with a web page, but so does a gateway that asks for a login.
+    async fn check_departure(&self, answer: &Response, path: &str) -> Result<()> {
+        if answer.status() != StatusCode::OK || !is_web_page(answer) || matches!(self.find(path).await, Ok(None)) {
+            return Ok(());
+        }
+        Err(SiteError::Interrupted(format!("the server has answered with a web page, and may still have {path:?}")))
     }
 
     /// Falls back to listing the folder if the server refuses queries about a single file.
@@ -285,11 +294,12 @@ impl SiteProtocol for WebDavClient {
                 // The server may have weak ETags, or no conditions. A newer file stays.
                 Err(error) if may_reject_condition(&error) && !etag_of(&file).is_empty() => {
                     if self.find(path).await?.is_some_and(|now| etag_of(&now) == etag_of(&file)) {
-                        self.send(self.request("DELETE", path), path).await?;
+                        let answer = self.send(self.request("DELETE", path), path).await?;
+                        self.check_departure(&answer, path).await?;
                     }
                     Ok(())
                 }
-                deleted => deleted.map(drop),
+                deleted => self.check_departure(&deleted?, path).await,
             }
         })
     }

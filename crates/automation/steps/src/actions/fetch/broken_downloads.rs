@@ -16,8 +16,6 @@ const LOST: &str = "an earlier download broke off, and the API no longer offers 
                     If it hands each message out once, that message is lost: ask the partner to provide it again";
 const UNPROVEN: &str = "an earlier request ended too early to show which message it had. \
                         If the API hands each message out once, ask the partner how many were sent";
-/// Different messages may share a shorter beginning, such as the header of a CSV file.
-const PROOF_BYTES_MIN: usize = 4096;
 /// The record of a request without an answer. No fingerprint has this length.
 const NO_ANSWER: Sha256 = Sha256([0xFE; 32]);
 
@@ -29,17 +27,15 @@ fn fingerprint(head: &[u8]) -> Sha256 {
     value
 }
 
-/// The notice that is due if `head` follows the break with the record `earlier`.
-fn notice_for(head: &[u8], earlier: Sha256) -> Option<&'static str> {
+/// The notice that is due if `head` follows the break with the record `earlier`. Two messages may begin alike.
+fn notice_for(head: &[u8], earlier: Sha256) -> &'static str {
     if earlier == NO_ANSWER {
-        return Some(UNPROVEN);
+        return UNPROVEN;
     }
     let [first, second, third, fourth, ..] = earlier.0;
     let length = u32::from_be_bytes([first, second, third, fourth]) as usize;
-    if head.is_empty() || head.get(..length).is_none_or(|part| fingerprint(part) != earlier) {
-        return Some(LOST);
-    }
-    (length < PROOF_BYTES_MIN).then_some(UNPROVEN)
+    let begins_alike = !head.is_empty() && head.get(..length).is_some_and(|part| fingerprint(part) == earlier);
+    if begins_alike { UNPROVEN } else { LOST }
 }
 
 fn report(path: &str, notice: &str, tally: &mut Tally) {
@@ -75,12 +71,11 @@ impl Fetching<'_> {
     /// Fails the run unless this download continues the one that broke off. `head` is empty if the API has nothing new.
     pub(super) async fn judge_break(&self, path: &str, head: &[u8], tally: &mut Tally) -> Result<(), StepFailure> {
         let Some(earlier) = self.earlier_break(path) else { return Ok(()) };
-        if let Some(notice) = notice_for(head, earlier) {
-            let source = self.known.sources.of_marks();
-            let name = self.notice_mark(path, notice);
-            self.run.change(RunChange::MarkAtSite { source, name, value: self.event_value() }).await?;
-            report(path, notice, tally);
-        }
+        let notice = notice_for(head, earlier);
+        let source = self.known.sources.of_marks();
+        let name = self.notice_mark(path, notice);
+        self.run.change(RunChange::MarkAtSite { source, name, value: self.event_value() }).await?;
+        report(path, notice, tally);
         self.set_break(path, SET).await
     }
 
@@ -119,13 +114,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_long_equal_beginning_proves_that_no_message_is_lost() {
-        let long = [b'x'; PROOF_BYTES_MIN];
-        assert_eq!(notice_for(&long, fingerprint(&long)), None);
-        assert_eq!(notice_for(b"Name,Amount\nBob,2", fingerprint(b"Name,Amount\n")), Some(UNPROVEN));
-        assert_eq!(notice_for(b"second", fingerprint(b"")), Some(UNPROVEN));
-        assert_eq!(notice_for(b"", NO_ANSWER), Some(UNPROVEN));
-        assert_eq!(notice_for(b"second", fingerprint(b"fir")), Some(LOST));
-        assert_eq!(notice_for(b"", fingerprint(b"")), Some(LOST));
+    fn only_another_beginning_proves_that_a_message_is_lost() {
+        let long = [b'x'; HEAD_BYTES];
+        assert_eq!(notice_for(&long, fingerprint(&long)), UNPROVEN);
+        assert_eq!(notice_for(b"Name,Amount\nBob,2", fingerprint(b"Name,Amount\n")), UNPROVEN);
+        assert_eq!(notice_for(b"second", fingerprint(b"")), UNPROVEN);
+        assert_eq!(notice_for(b"", NO_ANSWER), UNPROVEN);
+        assert_eq!(notice_for(b"second", fingerprint(b"fir")), LOST);
+        assert_eq!(notice_for(b"", fingerprint(b"")), LOST);
     }
 }

@@ -227,10 +227,10 @@ impl Fetching<'_> {
             && !matches!(download.after, After::Gone)
             && (is_second_read || is_unproven());
         let holds_doubts = self.run.state().holds_repeated_fetches(&self.run.work.event);
-        let is_short = download.is_short(session) && holds_doubts;
+        let has_other_size = (download.is_short(session) || download.may_be_substitute(session)) && holds_doubts;
         // The listed size may be that of a file that was still growing.
         let may_be_cut = download.may_be_cut
-            || is_short
+            || has_other_size
             || (download.is_end_assumed && (holds_doubts || download.stored.length != file.length));
         if !(may_be_copy || may_be_cut) || !self.run.state().formats().has(Feature::OutsideServers) {
             return Ok(false);

@@ -122,6 +122,15 @@ impl Downloaded<'_> {
     pub(super) fn is_short(&self, session: &Session) -> bool {
         self.stored.length < self.file.length && !session.settings().skip_size
     }
+
+    /// Whether a gateway may have sent its error in place of the file, which still has its listed size.
+    pub(super) fn may_be_substitute(&self, session: &Session) -> bool {
+        // A listing without sizes shows 0.
+        (1..self.stored.length).contains(&self.file.length)
+            && matches!(self.after, After::Kept)
+            && session.is_webdav()
+            && !session.settings().skip_size
+    }
 }
 
 /// The failure of a file that the account cannot take.
@@ -332,7 +341,9 @@ impl Fetching<'_> {
         let head = std::mem::take(&mut *head.lock());
         let may_have_consumed = may_have_consumed.load(Ordering::Relaxed);
         if !session.has_stored_files() {
-            if stored.is_err() && is_opened.load(Ordering::Relaxed) {
+            // A web page is not the beginning of a message.
+            let is_refused = matches!(site_error.get(), Some(SiteError::Unexpected(_)));
+            if stored.is_err() && is_opened.load(Ordering::Relaxed) && !is_refused {
                 self.note_break(&file.path, &head).await?;
             } else if may_have_consumed {
                 self.note_unanswered_request(&file.path).await?;

@@ -46,6 +46,8 @@ const CONVERTED: &str = "it was fetched with another `as_text` or `before`, so i
                          restore those settings until a run with `deletes` has removed it, or rename it at the site if it is new";
 const SHORT: &str = "left at the site, because the download is shorter than listed, and the stored file may be incomplete: \
                      ask the partner; if the site reports wrong sizes, set `skip_size`";
+const LONG: &str = "left at the site, because the download is longer than listed, and may be an error text instead of the file: \
+                    look at the stored file; if the site reports wrong sizes, set `skip_size`";
 const UNCONFIRMED: &str = "left at the site, because no download has a confirmed end, and the stored file may be incomplete: \
                            ask the partner, then remove it there. The server must report true sizes, or mark the end of each download";
 
@@ -358,6 +360,8 @@ impl Fetching<'_> {
                     tally.doubt(path, "may be incomplete: the site did not confirm its end");
                 } else if download.stored.length < file.length {
                     tally.remark(path, "shorter than listed");
+                } else if download.may_be_substitute(session) {
+                    tally.doubt(path, "longer than listed, so it may be an error text instead of the file");
                 }
                 download.blob
             }
@@ -367,9 +371,11 @@ impl Fetching<'_> {
 
     /// `blob` has the stored contents. Equal downloads do not prove an end, because a server may always stop at the same byte.
     fn removal_after(&self, session: &Session, download: &Downloaded<'_>, blob: BlobId) -> Removal {
+        let asks = self.run.state().parameters.asks_when_in_doubt();
         match &download.after {
             After::Gone => Removal::Needless,
             _ if self.removes() && download.is_short(session) => Removal::Refused(SHORT),
+            _ if self.removes() && download.may_be_substitute(session) && asks => Removal::Refused(LONG),
             _ if self.removes() && self.doubts_removal(session, &download.file.path, blob) => {
                 Removal::Refused(UNANSWERED)
             }

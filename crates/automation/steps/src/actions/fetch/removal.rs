@@ -162,6 +162,8 @@ impl Fetching<'_> {
         };
         let of_file = match (&of_marker, &task.file) {
             (Err(error), _) if error.concerns_site() => Err(error.clone()),
+            // A retry finds the marker only through its file.
+            (Err(error), Some(_)) if error.is_retryable() => Ok(Tried::Unrequested(error.clone())),
             (_, Some((file, _))) => self.try_file(session, file).await,
             (_, None) => Ok(Tried::Gone),
         };
