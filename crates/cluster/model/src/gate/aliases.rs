@@ -34,6 +34,11 @@ impl SiteLocation {
         let settings = RECEIVER_SETTINGS.map(text_of).join(",");
         addresses_of(site).into_iter().map(|address| Self { address, settings: settings.clone() }).collect()
     }
+
+    fn server_and_root(&self) -> (&str, &str) {
+        let slash = self.address.match_indices('/').nth(2);
+        self.address.split_at(slash.map_or(self.address.len(), |(at, _)| at))
+    }
 }
 
 fn addresses_of(site: &Integration) -> BTreeSet<String> {
@@ -83,6 +88,19 @@ fn share_location(one: &Integration, other: &Integration) -> bool {
 pub(super) fn are_aliases(state: &State, one: &Recipient, other: &Recipient) -> bool {
     one != other
         && site_of(state, one).zip(site_of(state, other)).is_some_and(|(one, other)| share_location(one, other))
+}
+
+/// The folders of two sites, for each server at which both have the same user.
+pub(super) fn roots_on_one_server(state: &State, one: &Recipient, other: &Recipient) -> Vec<[String; 2]> {
+    let Some((one, other)) = site_of(state, one).zip(site_of(state, other)) else { return Vec::new() };
+    let others = SiteLocation::all_of(other);
+    let mut roots = Vec::new();
+    for own in SiteLocation::all_of(one) {
+        let (server, root) = own.server_and_root();
+        let alike = others.iter().filter(|other| other.settings == own.settings && other.server_and_root().0 == server);
+        roots.extend(alike.map(|other| [root.to_owned(), other.server_and_root().1.to_owned()]));
+    }
+    roots
 }
 
 /// The names of the other sites that lead to the folder of this one.

@@ -6,7 +6,7 @@ use std::hash::{Hash, Hasher};
 use serde::{Deserialize, Serialize};
 
 use super::Gate;
-use super::flights::end_flights;
+use super::flights::{FlightKey, end_flights};
 use super::objection::Objection;
 use super::part_copies::digest_of_portions;
 use super::passage::{Passage, Recipient, part_of};
@@ -106,11 +106,15 @@ impl DeliveryRecord {
         Self { times: 1, run, step, schedule: None, end, is_fallback: false, folder: None }
     }
 
-    /// One delivery by the event's step.
-    pub(super) fn of_step(event: &EventRecord, step: u32, end: Option<RunEnd>) -> Self {
-        let is_fallback = super::fallbacks::is_failure_step(event, step);
-        let folder = event.route.steps.get(step as usize).filter(|_| is_fallback).and_then(TargetFolder::of);
-        Self { is_fallback, folder, ..Self::once(event.run_id(), step, end) }
+    /// The delivery of one of the event's files.
+    pub(super) fn of_flight(state: &State, event: &EventRecord, key: FlightKey, end: Option<RunEnd>) -> Self {
+        let is_fallback = super::fallbacks::is_failure_step(event, key.step);
+        let folder_of = |step| {
+            let listed = state.runs.files().get(&event.id).and_then(|files| files.get(key.position as usize));
+            TargetFolder::of(step, listed.map(|one| &one.file).or(event.file()).map(|file| &file.path))
+        };
+        let folder = event.route.steps.get(key.step as usize).filter(|_| is_fallback).and_then(folder_of);
+        Self { is_fallback, folder, ..Self::once(event.run_id(), key.step, end) }
     }
 
     pub(super) fn is_of_schedule(&self, run: &EventRecord) -> bool {
@@ -321,6 +325,7 @@ pub(crate) fn delivered_twin(
             && state.gate.records_at(*twin, &recipient).any(|record| *twin < file || !is_simultaneous(record))
     });
     twin.or_else(|| super::shares::copy_by_other_way(state, event, file, &recipient))
+        .or_else(|| super::same_folder::repeats_at_alias(state, event, step, file, &recipient).then_some(file))
 }
 
 /// Whether the run delivers its files for good. A webhook or a copy may only announce a file that a schedule is going to send.

@@ -9,7 +9,6 @@ use super::objection::Objection;
 use super::passage::{Passage, Recipient};
 use super::ruling::Judge;
 use super::standing::Standing;
-use super::target_folder::TargetFolder;
 use crate::ids::{EventId, TransferId};
 use crate::queue::EventRecord;
 use crate::reconciliation::Addressee;
@@ -154,11 +153,6 @@ impl Passage<'_> {
         record.is_fallback
             && !is_of_this_pass()
             && (!self.step.is_move() || (!self.handles_failure() && self.may_share_folder_with(record)))
-    }
-
-    pub(super) fn may_share_folder_with(&self, record: &DeliveryRecord) -> bool {
-        let folders = record.folder.as_ref().zip(TargetFolder::of(self.step));
-        folders.is_none_or(|(recorded, own)| !recorded.differs_from(&own))
     }
 
     /// Whether the failure steps' record of a file without a guard counts against this run. A resubmission counts as a

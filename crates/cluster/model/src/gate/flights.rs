@@ -182,7 +182,7 @@ fn void_withdrawal(state: &mut State, event: &EventRecord, step: u32, file: Tran
 pub(super) fn land(state: &mut State, event: &EventRecord, key: FlightKey, end: Option<RunEnd>) {
     let flight = state.gate.flights.get(&key).filter(|flight| flight.stage == FlightStage::Begun).cloned();
     let Some(Flight { records, schedule, place, recovery_ms, .. }) = flight else { return };
-    let record = DeliveryRecord { schedule, ..DeliveryRecord::of_step(event, key.step, end) };
+    let record = DeliveryRecord { schedule, ..DeliveryRecord::of_flight(state, event, key, end) };
     if end.is_none() && !record.is_fallback {
         records.iter().for_each(|one| void_withdrawal(state, event, key.step, one.file));
     }

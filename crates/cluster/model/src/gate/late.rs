@@ -103,7 +103,7 @@ impl Gate {
 fn provisional_records(old: &State, key: &FlightKey, flight: &Flight) -> Vec<(DeliveryKey, DeliveryRecord)> {
     let end = Some(RunEnd::InDoubt);
     let record = match old.queue.events().get(&key.event) {
-        Some(event) => DeliveryRecord::of_step(event, key.step, end),
+        Some(event) => DeliveryRecord::of_flight(old, event, *key, end),
         None => DeliveryRecord::once(key.event, key.step, end),
     };
     let record = DeliveryRecord { schedule: flight.schedule.clone(), ..record };

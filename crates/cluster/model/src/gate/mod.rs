@@ -11,7 +11,8 @@
 //! | `uploads` | temporary files that a site may have collected |
 //! | `aliases` | sites that lead to the same folder |
 //! | `refusals` | failed sends of files without a guard |
-//! | `fallbacks`, `target_folder` | the steps after `on-failure`, and the folders that they have reached |
+//! | `fallbacks` | the steps after `on-failure` |
+//! | `same_folder`, `target_folder` | such a step and a normal one that lead to the same folder |
 //! | `archives` | duplicates among unpacked files, and the members of a rejected archive |
 //! | `share_entries` | steps that deliver by writing into a shared folder |
 //! | `sender_entries` | moves and copies into a shared folder by the sender itself |
@@ -72,6 +73,7 @@ mod recent_fetches;
 mod refusals;
 mod repeated_results;
 mod ruling;
+mod same_folder;
 mod sender_entries;
 mod share_entries;
 mod shared_uploads;

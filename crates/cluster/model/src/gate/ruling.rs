@@ -42,6 +42,7 @@ impl Ruling {
             examined_origins: BTreeSet::new(),
             examined_aliases: BTreeSet::new(),
             examined_ways: BTreeSet::new(),
+            examined_folders: BTreeSet::new(),
             searched_places: BTreeSet::new(),
         };
         departures.iter().for_each(|departure| judge.examine(departure));
@@ -71,6 +72,7 @@ pub(super) struct Judge<'a> {
     examined_origins: BTreeSet<TransferId>,
     examined_aliases: BTreeSet<TransferId>,
     examined_ways: BTreeSet<(TransferId, Recipient)>,
+    pub(super) examined_folders: BTreeSet<(TransferId, Recipient)>,
 }
 
 impl Judge<'_> {
@@ -119,6 +121,9 @@ impl Judge<'_> {
             }
             if let Some(period) = self.lost_period {
                 self.examine_lost_period(departure, file, period);
+            }
+            if let Some(recipient) = departure.recipient.as_ref().filter(|_| !state.gate.is_guarded(file)) {
+                self.examine_same_folder(position, file, recipient);
             }
             let Some(standing) = state.gate.standings.get(&file) else { continue };
             self.examine_standing(position, file, standing);

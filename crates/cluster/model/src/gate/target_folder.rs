@@ -3,6 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::names::FilePath;
 use crate::routes::Step;
 
 /// Each delivery of a failure step stores the folder, so a longer one counts as unknown.
@@ -26,8 +27,8 @@ enum Symbol<'a> {
 const SLASH: Symbol<'static> = Symbol::Character('/');
 
 impl TargetFolder {
-    /// `None` if the step has no folder, or keeps that of each file.
-    pub(super) fn of(step: &Step) -> Option<Self> {
+    /// `None` if the step has no folder. A `copy` or `move` may keep that of its `file`.
+    pub(super) fn of(step: &Step, file: Option<&FilePath>) -> Option<Self> {
         let path = |text: &str| (text.len() <= STORED_BYTES_MAX).then(|| Self::Path(text.to_lowercase()));
         let settings: serde_json::Value = match step {
             Step::Publish { folder, .. } => return path(folder),
@@ -42,7 +43,15 @@ impl TargetFolder {
                 let bytes: usize = addresses.iter().map(String::len).sum();
                 (1..=STORED_BYTES_MAX).contains(&bytes).then_some(Self::Mailboxes(addresses))
             }
-            _ => path(settings["folder"].as_str()?),
+            "publish" => path(settings["folder"].as_str().unwrap_or_default()),
+            _ => path(settings["folder"].as_str().or_else(|| Some(file?.folders().last().unwrap_or_default()))?),
+        }
+    }
+
+    pub(super) fn below(&self, root: &str) -> Self {
+        match self {
+            Self::Path(path) => Self::Path(format!("{}/{path}", root.to_lowercase())),
+            Self::Mailboxes(_) => self.clone(),
         }
     }
 
@@ -135,7 +144,7 @@ mod tests {
     fn links_differ_only_without_a_common_address() {
         let link = |to: &str| {
             let step = Step::Action { kind: crate::ActionKind::Share, settings: format!(r#"{{"to":[{to}]}}"#) };
-            TargetFolder::of(&step).unwrap()
+            TargetFolder::of(&step, None).unwrap()
         };
         assert!(link(r#""a@x.org""#).differs_from(&link(r#""b@x.org""#)));
         assert!(!link(r#""a@x.org""#).differs_from(&link(r#""b@x.org","A@x.org""#)));

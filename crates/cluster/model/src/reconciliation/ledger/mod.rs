@@ -44,6 +44,8 @@ pub(super) struct ReceiverCopy<'a> {
     /// One more than the number of copies that it repeats.
     pub(super) count: u32,
     obligation: usize,
+    /// The run was held after this delivery.
+    precedes_hold: bool,
     /// The run and the step, until that run begins again.
     work: Option<(EventId, u32)>,
 }
@@ -89,7 +91,10 @@ impl<'a> FileLedger<'a> {
                 if status.phase == WorkPhase::Resumed {
                     self.note_release(fact, &status.affected);
                 }
-                self.held_runs.extend(status.affected.run().filter(|_| status.phase == WorkPhase::Held));
+                if let Some(run) = status.affected.run().filter(|_| status.phase == WorkPhase::Held) {
+                    self.held_runs.push(run);
+                    self.copies.iter_mut().for_each(|copy| copy.precedes_hold |= copy.handover.run == run);
+                }
                 for one in self.obligations.iter_mut().filter(|one| one.is_among(&status.affected)) {
                     one.status = (status.phase != WorkPhase::Resumed).then_some((fact.at_ms, &**status));
                     one.credit(fact.by.as_deref());

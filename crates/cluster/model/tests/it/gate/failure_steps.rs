@@ -150,6 +150,34 @@ fn a_retry_is_held_before_the_folder_that_a_failure_step_has_served() {
 }
 
 #[test]
+fn a_failure_step_is_held_before_the_folder_that_a_normal_step_has_served() {
+    let other_folder = step(ActionKind::Send, r#""site":"site","folder":"failed""#);
+    for (fallback, is_served, is_held) in [(send(), true, true), (send(), false, false), (other_folder, true, false)] {
+        let mut state = cluster([vec![send()], without_guard(fallback.clone())].concat());
+        let id = arrives(&mut state, "pay", 1);
+        if is_served {
+            assert_eq!(send_file(&mut state, id, 0), Outcome::Done);
+        }
+        fail(&mut state, id);
+        assert_eq!(!deliver(&mut state, id), is_held, "{fallback:?} {is_served}");
+        assert!(!is_held || (release(&mut state, id, 1) && deliver(&mut state, id)));
+    }
+}
+
+#[test]
+fn a_released_second_move_is_a_repetition() {
+    let relocation = step(ActionKind::Move, r#""account":"b","folder":"in""#);
+    let mut state = cluster(without_guard(relocation.clone()));
+    let id = arrives(&mut state, "pay", 1);
+    fail(&mut state, id);
+    assert!(deliver(&mut state, id));
+    apply(&mut state, [super::later_runs::remove("b", "x"), route("a", "file.received", vec![relocation])]);
+    assert!(resume(&mut state, id, EventAction::RetryWithCurrentRoute));
+    assert!(!deliver(&mut state, id) && release(&mut state, id, 1) && deliver(&mut state, id));
+    assert!(super::later_runs::report(&state).has_repetitions());
+}
+
+#[test]
 fn a_payment_is_not_moved_into_the_folder_that_has_its_copy() {
     let [relocation, copy] =
         [ActionKind::Move, ActionKind::Copy].map(|kind| step(kind, r#""account":"b","folder":"in""#));

@@ -113,7 +113,7 @@ fn a_second_failure_step_does_not_take_over_the_delivery() {
     assert!(!deliver(&mut state, id) && release(&mut state, id, 1));
     send_at(&mut state, id, FIRST, 0);
     send_at(&mut state, id, FIRST, 1);
-    assert_eq!(at_site(&state), [1, 0, 0, 1]);
+    assert_eq!(at_site(&state), [0, 1, 0, 1]);
 }
 
 #[test]
@@ -135,6 +135,22 @@ fn a_renamed_failure_step_repeats_the_parts_of_the_former() {
         send_at(&mut state, id, index, 1);
         assert_eq!(at_site(&state), [0, 1, 1, 0], "step {index}");
     }
+}
+
+#[test]
+fn a_release_for_one_file_of_a_batch_does_not_cover_the_retry_of_another() {
+    let mut state = cluster(Vec::new());
+    let steps = vec![action(ActionKind::Schedule), action(ActionKind::Select), send(), Step::OnFailure, send()];
+    apply(&mut state, [stored("a", "one", 1, 1), stored("a", "two", 2, 1), route("a", "file.scheduled.s", steps)]);
+    let id = super::many_receivers::select_parts(&mut state, "a", &["one", "two"]);
+    assert_eq!(send_file(&mut state, id, 0), Outcome::Done);
+    fail(&mut state, id);
+    assert!(!deliver(&mut state, id) && release(&mut state, id, 1));
+    assert_eq!([0, 1].map(|position| send_file(&mut state, id, position)), [Outcome::Done, Outcome::Done]);
+    ended(&mut state, id, WorkEnd::Done);
+
+    retry(&mut state, id);
+    assert_eq!(send_file(&mut state, id, 1), STOPPED);
 }
 
 #[test]

@@ -124,7 +124,7 @@ pub(super) fn select_part(state: &mut State, receiver: &str, part: &str) -> Even
     select_parts(state, receiver, &[part])
 }
 
-fn select_parts(state: &mut State, receiver: &str, parts: &[&str]) -> EventId {
+pub(super) fn select_parts(state: &mut State, receiver: &str, parts: &[&str]) -> EventId {
     let kind = KindPattern::parse("file.scheduled.s").unwrap();
     let firing =
         FireSchedule { account: name(receiver), kind, firing: Firing::Now, node: NodeId(1), now_ms: CREATED_MS };
