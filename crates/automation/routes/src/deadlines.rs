@@ -261,7 +261,9 @@ impl DeadlinePlanner {
         }
         let after_ms = watch.map_or(0, |watch| watch.passed_ms(now_ms));
         // An unchanged rule continues without a gap, even after an outage. A new one makes no demands on the past.
-        let from_ms = if unchanged.is_some() && after_ms > 0 { after_ms } else { after_ms.max(now_ms) };
+        let is_overlooked = unchanged.is_none() && state.was_changed_before_outage(expectation.changed_ms);
+        let new_ms = if is_overlooked { expectation.changed_ms } else { now_ms };
+        let from_ms = if unchanged.is_some() && after_ms > 0 { after_ms } else { after_ms.max(new_ms) };
         let times = self.timetable(state, rule, versions.1).and_then(|table| times_after(table, rule, from_ms));
         (unchanged.is_none() || times.is_some()).then_some(DeadlinePlan { versions, after_ms, times })
     }

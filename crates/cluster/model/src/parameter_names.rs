@@ -76,6 +76,8 @@ pub const CLOCK_CORRECTION: &str = "Cluster.clockCorrection";
 pub const CLOCK_DOUBT: &str = "Cluster.clockDoubt";
 /// The latest correction that has set the log's time forward. Not in the catalogue.
 pub const CLOCK_ADVANCE: &str = "Cluster.clockAdvance";
+/// The latest correction that has set the log's time back, until one sets it forward. Not in the catalogue.
+pub const CLOCK_SETBACK: &str = "Cluster.clockSetback";
 /// The latest doubt about the time in which expected files may have been miscounted. Not in the catalogue.
 pub const UNCERTAIN_DEADLINES: &str = "Cluster.uncertainDeadlines";
 /// Exists while the cluster is [isolated](crate::Isolated). Not in the catalogue.

@@ -208,6 +208,16 @@ fn uncertainty(state: &State, row: &DeadlineRow<'_>) -> Option<&'static str> {
     expectations::deadline_uncertainty(state, row.expectation, row.watch?, row.shown?)
 }
 
+/// The remark on the earlier results that the view lists.
+fn earlier_uncertainty(state: &State, row: &DeadlineRow<'_>) -> Option<String> {
+    let watch = row.watch?;
+    let periods = expectations::uncertain_periods_ms(state);
+    let is_uncertain = |due_ms: &u64| periods.iter().any(|(first_ms, last_ms)| (first_ms..=last_ms).contains(&due_ms));
+    let passed = watch.passed.iter().map(|passed| passed.times.due_ms);
+    let count = watch.earlier.iter().map(|(due_ms, _)| *due_ms).chain(passed).filter(is_uncertain).count();
+    (count > 0).then(|| format!("earlier results that are uncertain after a doubt about the time: {count}"))
+}
+
 /// The remark for a deadline that counts an upload which goes nowhere.
 fn remark_on_undelivered(state: &State, row: &DeadlineRow<'_>) -> Option<String> {
     row.shown?.files.iter().find_map(|file| {
@@ -263,7 +273,7 @@ fn describe(state: &State, row: &DeadlineRow<'_>) -> DeadlineView {
             .collect(),
         problem: problem
             .into_iter()
-            .chain(uncertainty(state, row).map(str::to_owned))
+            .chain(uncertainty(state, row).map(str::to_owned).or_else(|| earlier_uncertainty(state, row)))
             .reduce(|one, other| format!("{one}; {other}")),
     }
 }

@@ -79,6 +79,17 @@ fn a_deadline_is_judged_only_after_a_doubt() {
 }
 
 #[test]
+fn an_expectation_from_the_last_moment_before_an_outage_has_its_deadlines() {
+    let mut state = with_accounts(1);
+    apply(&mut state, [expect(0, "06:00")]);
+    for (doubt, now_ms) in [(Some(flotilla_model::ClockDoubt::Behind), START_MS), (None, START_MS + 31 * 3_600_000)] {
+        apply(&mut state, [Command::SetClockDoubt { doubt, now_ms }]);
+    }
+    while judge(&mut DeadlinePlanner::default(), &mut state, 31 * 3600) > 0 {}
+    assert_eq!(expectations::deadline_counts(&state, &account(0), 0, u64::MAX).missing, 2);
+}
+
+#[test]
 fn the_first_deadline_of_an_old_expectation_opens_at_the_one_before_it() {
     let mut state = with_accounts(1);
     apply(&mut state, [expect(0, "06:00")]);

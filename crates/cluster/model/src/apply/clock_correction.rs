@@ -33,7 +33,48 @@ impl ClockAdvance {
     }
 }
 
+/// A correction back. It is kept because it may have been a mistake, which the next correction undoes.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct ClockSetback {
+    /// The rows that it has moved have later dates.
+    floor_ms: u64,
+    from_ms: u64,
+    to_ms: u64,
+}
+
 impl State {
+    fn clock_advance(&self) -> Option<ClockAdvance> {
+        serde_json::from_str(&self.parameters.effective(parameter_names::CLOCK_ADVANCE, None)?.value).ok()
+    }
+
+    /// The date that a guard's entry had before the last correction, if that has moved it only as a precaution.
+    pub(crate) fn date_without_margin_ms(&self, at_ms: u64) -> u64 {
+        let former_ms = |advance: ClockAdvance| {
+            let former_ms = at_ms.checked_sub(advance.to_ms - advance.from_ms)?;
+            (former_ms <= advance.after_ms && at_ms > advance.after_ms).then_some(former_ms)
+        };
+        self.clock_advance().and_then(former_ms).unwrap_or(at_ms)
+    }
+
+    /// Whether a row was changed in the last moment before an outage whose correction has just happened. The primary may not have
+    /// acted on it yet.
+    pub fn was_changed_before_outage(&self, changed_ms: u64) -> bool {
+        self.clock_advance().is_some_and(|advance| {
+            advance.after_ms.checked_sub(changed_ms).is_some_and(|age_ms| age_ms <= REST_MS)
+                && self.clock_ms() <= advance.to_ms.saturating_add(CLOCK_TOLERANCE_MS)
+        })
+    }
+
+    /// The date after which a correction back has moved rows, if setting the time forward to `to_ms` may undo that correction. Those rows
+    /// would otherwise age by the size of the error.
+    pub(super) fn undone_setback_ms(&self, to_ms: u64) -> Option<u64> {
+        let row = self.parameters.effective(parameter_names::CLOCK_SETBACK, None)?;
+        let setback: ClockSetback = serde_json::from_str(&row.value).ok()?;
+        let is_alike = to_ms.saturating_sub(self.clock_ms()) >= (setback.from_ms - setback.to_ms) / 2;
+        (is_alike && self.clock_ms() < setback.from_ms).then_some(setback.floor_ms)
+    }
+
     /// The time at which a session was last used, from the date `at_ms` in its cookie. `created_ms` is the date of the session's row.
     pub fn last_use_ms(&self, mut at_ms: u64, created_ms: u64) -> u64 {
         // A renewal writes nothing to the log, so the last one before an outage can be later than the log's last time.
@@ -41,9 +82,9 @@ impl State {
             let is_before = created_ms <= after_ms && at_ms <= after_ms.saturating_add(REST_MS);
             if is_before { at_ms.min(after_ms) } else { at_ms }
         };
-        let row = self.parameters.effective(parameter_names::CLOCK_ADVANCE, None);
-        if let Some(advance) = row.and_then(|row| serde_json::from_str::<ClockAdvance>(&row.value).ok()) {
+        if let Some(advance) = self.clock_advance() {
             at_ms = before_outage(at_ms, advance.after_ms);
+            at_ms = advance.earlier_lags.iter().fold(at_ms, |at_ms, part| before_outage(at_ms, part.until_ms));
             advance.correction().redate_by_clocks(&mut at_ms);
         }
         self.doubted_period().map_or(at_ms, |period| before_outage(at_ms, period.after_ms))
@@ -75,6 +116,13 @@ impl State {
         self.parameters.unset_without_history(parameter_names::UNCERTAIN_DEADLINES);
         self.correct_clock(correction, correction);
         crate::guards::note_early_expiry(self, from_ms);
+        if self.formats().has(Feature::SafeRecovery) {
+            let to_ms = correction.to_ms;
+            let floor_ms = (*correction.true_dates().start()).max(to_ms.saturating_sub(by_ms)).saturating_sub(1);
+            // Encoding cannot fail: the row has only numbers.
+            let value = serde_json::to_string(&ClockSetback { floor_ms, from_ms, to_ms }).unwrap_or_default();
+            parameters::set_without_history(self, parameter_names::CLOCK_SETBACK, value, "cluster", to_ms);
+        }
         Ok(Outcome::Done)
     }
 
@@ -85,6 +133,7 @@ impl State {
         let correction = advance.correction();
         let with_margin = Correction::after(from_ms, to_ms, period.certain_until_ms());
         let for_guards = Correction::after(from_ms, to_ms, self.guards_floor_ms(period));
+        self.parameters.unset_without_history(parameter_names::CLOCK_SETBACK);
         self.queue.prolong_keys(to_ms - from_ms, period.after_ms);
         files::prolong_expiries(self, correction, with_margin, period.after_event);
         self.correct_clock(correction, for_guards);

@@ -38,6 +38,16 @@ impl DoubtedPeriod {
         if self.doubt == ClockDoubt::Jumped { self.after_ms.saturating_sub(REST_MS) } else { self.after_ms }
     }
 
+    /// Includes earlier rows, like those before a further outage: they keep their retention, but get no longer access.
+    fn extend_back_to(&mut self, floor_ms: u64) {
+        if self.earlier_lags.len() == EarlierLag::COUNT_MAX {
+            self.earlier_lags[0].lag_ms = 0;
+        } else {
+            self.earlier_lags.insert(0, EarlierLag { until_ms: self.after_ms, lag_ms: 0 });
+        }
+        self.after_ms = self.after_ms.min(floor_ms);
+    }
+
     /// Keeps the present lag for the rows up to `until_ms`.
     fn note_outage(&mut self, until_ms: u64) {
         if self.lag_ms == 0 {
@@ -181,13 +191,16 @@ impl State {
 
     /// If the true time `now_ms` is later than the log's, the rows of the period move forward.
     pub(super) fn end_clock_doubt(&mut self, now_ms: u64) {
-        let Some(period) = self.doubted_period() else { return };
+        let Some(mut period) = self.doubted_period() else { return };
         if self.predates_correction(now_ms) {
             return;
         }
         self.parameters.unset_without_history(CLOCK_DOUBT);
         let is_behind = now_ms > self.clock_ms().saturating_add(CLOCK_TOLERANCE_MS);
         if is_behind {
+            if let Some(floor_ms) = self.undone_setback_ms(now_ms) {
+                period.extend_back_to(floor_ms);
+            }
             self.set_clock_forward(&period, now_ms);
         } else {
             self.expectations.count_kept_files();

@@ -101,7 +101,7 @@ impl RememberedFile {
         let verdict = if self.was_held { "held" } else { "passed" };
         let (_, fate) = self.fate(state);
         let decision = fate.split_once(", but ").map_or(fate, |(decision, _)| decision);
-        format!("{verdict} {}{decision}", in_utc(self.judged_ms))
+        format!("{verdict} {}{decision}", in_utc(state.date_without_margin_ms(self.judged_ms)))
     }
 
     /// Names the file to an operator who looks at a file of `account`.
@@ -114,7 +114,11 @@ impl RememberedFile {
         } else {
             format!("transfer {}", self.transfer)
         };
-        format!("{}{owner} ({file}, {verdict} {}{fate})", self.name, in_utc(self.judged_ms))
+        format!(
+            "{}{owner} ({file}, {verdict} {}{fate})",
+            self.name,
+            in_utc(state.date_without_margin_ms(self.judged_ms))
+        )
     }
 }
 

@@ -513,11 +513,37 @@ fn the_moment_before_a_jump_is_noticed_prolongs_the_memory_of_guards_but_no_acce
     let role = AdministratorRole::Administrator;
     apply(&mut state, [administrator("ada", role), api_token(1, "ada", role, Some(CREATED_MS + DAY_MS))]);
     assert_eq!(judged(&mut state, "a", "pay", 7, by_contents()), "");
+    let mut without_jump = state.clone();
     apply(&mut state, [JUMP]);
     confirm(&mut state, ERROR_MS);
 
     assert!(state.administrators.api_tokens().values().all(|token| token.has_expired(state.clock_ms())));
-    assert_ne!(judged(&mut state, "a", "again", 7, by_contents()), "");
+    let reason = judged(&mut state, "a", "again", 7, by_contents());
+    assert_eq!(reason, judged(&mut without_jump, "a", "again", 7, by_contents()));
+    assert_ne!(reason, "");
+}
+
+#[test]
+fn undoing_a_correction_back_keeps_the_memory_of_guards_and_prolongs_no_access() {
+    let mut state = guarded();
+    let role = AdministratorRole::Administrator;
+    let now_ms = WRONG_MS;
+    apply(&mut state, [Command::Tick { now_ms }]);
+    apply(&mut state, [administrator("ada", role), api_token(1, "ada", role, Some(now_ms + DAY_MS))]);
+    assert_eq!(judged(&mut state, "a", "pay", 7, by_contents()), "");
+    let access_ends = |state: &State| {
+        state.administrators.api_tokens().values().all(|token| token.has_expired(now_ms + DAY_MS + 60_000))
+    };
+    apply(&mut state, [SET_BACK]);
+    passes(&mut state, 600_000);
+    let stored = &state.parameters.effective("Cluster.clockSetback", None).unwrap().value;
+    assert_eq!(*stored, format!(r#"{{"floor_ms":{},"from_ms":{now_ms},"to_ms":{RIGHT_MS}}}"#, CREATED_MS - 1));
+
+    outage(&mut state, ERROR_MS);
+    confirm(&mut state, ERROR_MS);
+    assert!(judged(&mut state, "a", "again", 7, by_contents()).contains("as pay"));
+    assert!(access_ends(&state));
+    assert!(!expectations::uncertain_periods_ms(&state).is_empty());
 }
 
 #[test]
