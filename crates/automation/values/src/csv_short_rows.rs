@@ -27,10 +27,10 @@ impl ShortRowSearch {
         let Some(column) = tested_amount(source) else { return };
         let texts = texts_of(row);
         self.columns_min = Some(self.columns_min.map_or(texts.len(), |least| least.min(texts.len())));
-        for shift in 1..=SHIFT_MAX.min(column) {
+        for (shift, has_figure) in self.has_figure.iter_mut().enumerate().take(column + 1).skip(1) {
             // An empty column may be that of the other side of an account.
             let is_amount = |text: &str| text.is_empty() || (is_figure(text) && has_cents(text));
-            self.has_figure[shift] |= texts.get(column - shift).is_none_or(|text| is_amount(text.trim()));
+            *has_figure |= texts.get(column - shift).is_none_or(|text| is_amount(text.trim()));
         }
     }
 

@@ -115,7 +115,7 @@ impl ServerPorts {
 
     /// The ports from which Linux, Windows and macOS connect.
     pub(super) fn of_clients() -> Self {
-        Self(vec![32768..=u16::MAX])
+        Self(vec![RangeInclusive::new(32768, u16::MAX)])
     }
 
     /// Adds a port or a range such as `4000-4100`, which may follow an address and a colon.
