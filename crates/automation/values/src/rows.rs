@@ -397,11 +397,13 @@ impl UnchosenRow<'_> {
         })
     }
 
-    /// Whether the row has a text beside its amount, and lacks at most its type.
+    /// Whether the row has a name and no word of a total, and lacks at most its type.
     fn is_full(&self) -> bool {
         let texts = crate::csv::texts_of(self.row);
-        let is_name = |text: &str| text.contains(char::is_alphabetic) && !is_summary(text) && !is_currency(text);
-        texts.iter().filter(|text| text.trim().is_empty()).count() <= 1 && texts.iter().any(|text| is_name(text.trim()))
+        let is_name = |text: &str| text.contains(char::is_alphabetic) && !is_currency(text);
+        texts.iter().filter(|text| text.trim().is_empty()).count() <= 1
+            && texts.iter().any(|text| is_name(text.trim()))
+            && !texts.iter().any(|text| is_summary(text))
     }
 
     fn has_readable_amount(&self) -> bool {
@@ -424,13 +426,14 @@ impl UnchosenRow<'_> {
         let has_payee = self.is_csv && has_iban(self.row);
         let is_header_or_trailer = self.sources.iter().any(|source| source.chooses_by_place(is_first, is_last))
             || (is_last && !has_payee && totals.is_some_and(|tallies| self.equals_a_sum(tallies)));
-        let may_be_total = role != RowRole::Entry && !(role == RowRole::EqualToSum && (has_payee || self.is_full()));
+        let has_form_of_entry = matches!(role, RowRole::EqualToSum | RowRole::Unclear) && self.is_full();
+        let may_be_total = role != RowRole::Entry && !has_form_of_entry && !(has_payee && role == RowRole::EqualToSum);
         let place = RowPlace { is_first, is_last, may_be_total, is_header_or_trailer };
         let found = self.sums().filter_map(|(_, source)| source.omission(self.rows, self.row, place)).max();
         let is_listed = || self.sums().any(|(_, source)| source.excludes_on_purpose(self.rows, self.row));
         let Some(remark) = found.filter(|_| !is_listed()) else { return };
         // Such a row has the label or the form of a balance.
-        let remark = if role == RowRole::Unclear { RowRemark::OtherType } else { remark };
+        let remark = if role == RowRole::Unclear && may_be_total { RowRemark::OtherType } else { remark };
         // Records of other types have other fields at the amount's positions, which are not worth a remark.
         if remark.is_doubt() || self.is_csv || self.has_readable_amount() {
             remarks.doubts_total |= remark.is_doubt();
