@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::aliases::roots_on_one_server;
 use super::copies::{DeliveryKey, DeliveryRecord};
+use super::fallbacks::is_failure_step;
 use super::objection::Objection;
 use super::passage::{Passage, Recipient};
 use super::ruling::Judge;
@@ -105,7 +106,7 @@ impl Passage<'_> {
     }
 }
 
-/// Whether the step gives a site the file that a failure step has sent to the same folder through another site.
+/// Whether the step brings the file into a folder that the other kind of step has reached through another site.
 pub(super) fn repeats_at_alias(
     state: &State,
     event: &EventRecord,
@@ -113,8 +114,11 @@ pub(super) fn repeats_at_alias(
     file: TransferId,
     to: &Recipient,
 ) -> bool {
-    let has_copy = |at: Passage<'_>| at.fallbacks_in_folder(file, to).iter().any(|(key, _)| key.recipient != *to);
-    state.gate.records_of(file).any(|(_, record)| record.is_fallback)
+    let has_copy = |at: Passage<'_>| {
+        at.fallbacks_in_folder(file, to).iter().any(|(key, _)| key.recipient != *to)
+            || (at.handles_failure() && at.served_by_normal_steps(file, to).iter().any(|other| other != to))
+    };
+    (is_failure_step(event, step) || state.gate.records_of(file).any(|(_, record)| record.is_fallback))
         && Passage::of(state, event, step).is_some_and(has_copy)
 }
 

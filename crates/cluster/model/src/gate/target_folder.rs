@@ -48,7 +48,9 @@ impl TargetFolder {
         }
     }
 
+    /// A user's home, which an address has as `/~`, may be any folder.
     pub(super) fn below(&self, root: &str) -> Self {
+        let root = root.strip_prefix("/~").map_or_else(|| root.to_owned(), |rest| format!("{{home}}{rest}"));
         match self {
             Self::Path(path) => Self::Path(format!("{}/{path}", root.to_lowercase())),
             Self::Mailboxes(_) => self.clone(),
@@ -138,6 +140,13 @@ mod tests {
         for (one, other, expected) in cases {
             assert_eq!([always_differ(one, other), always_differ(other, one)], [expected; 2], "{one} {other}");
         }
+    }
+
+    #[test]
+    fn a_home_may_be_the_top_folder() {
+        let below = |root: &str, folder: &str| TargetFolder::Path(folder.to_owned()).below(root);
+        assert!(!below("/~", "in").differs_from(&below("/in", "")));
+        assert!(below("/~", "in").differs_from(&below("/~/failed", "")));
     }
 
     #[test]

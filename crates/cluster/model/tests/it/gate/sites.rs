@@ -76,6 +76,22 @@ fn two_sites_for_one_folder_are_one_destination() {
 }
 
 #[test]
+fn a_failure_step_and_a_normal_step_share_a_folder_through_two_sites() {
+    let other = step(ActionKind::Send, r#""site":"other""#);
+    let normal = step(ActionKind::Send, r#""site":"site","folder":"in""#);
+    let mut state = cluster(vec![normal, step(ActionKind::Send, r#""site":"main""#), Step::OnFailure, other]);
+    apply(
+        &mut state,
+        [put_site("site", "sftp://bank.example", "ann"), put_site("other", "sftp://bank.example/in", "ann")],
+    );
+    let id = arrives(&mut state, "pay", 1);
+    assert_eq!(send_file(&mut state, id, 0), Outcome::Done);
+    super::failure_steps::fail(&mut state, id);
+    assert!(!deliver(&mut state, id) && release(&mut state, id, 1) && deliver(&mut state, id));
+    assert!(super::later_runs::report(&state).has_repetitions());
+}
+
+#[test]
 fn the_hold_of_a_twin_names_the_temporary_file_of_the_other_copy() {
     let mut state = cluster(guarded_with(send()));
     let first = payment(&mut state, 1);
