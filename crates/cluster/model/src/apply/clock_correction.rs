@@ -37,7 +37,7 @@ impl ClockAdvance {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct ClockSetback {
-    /// The rows that it has moved have later dates.
+    /// Every row that the correction moved is dated after this time.
     floor_ms: u64,
     from_ms: u64,
     to_ms: u64,

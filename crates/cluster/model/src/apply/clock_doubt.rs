@@ -38,7 +38,7 @@ impl DoubtedPeriod {
         if self.doubt == ClockDoubt::Jumped { self.after_ms.saturating_sub(REST_MS) } else { self.after_ms }
     }
 
-    /// Includes earlier rows, like those before a further outage: they keep their retention, but get no longer access.
+    /// Includes earlier rows, like those before a further outage: they keep their retention, and their access is not extended.
     fn extend_back_to(&mut self, floor_ms: u64) {
         if self.earlier_lags.len() == EarlierLag::COUNT_MAX {
             self.earlier_lags[0].lag_ms = 0;

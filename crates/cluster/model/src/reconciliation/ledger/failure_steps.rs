@@ -7,7 +7,7 @@ use crate::reconciliation::obligation::{Discharge, Obligation};
 
 pub(super) const UNFINISHED: Discharge<'static> =
     Discharge::Ended(ClosureKind::Skipped, "the steps after on-failure did not finish this delivery");
-/// The index of a step that its route no longer has.
+/// The index of a step that is missing from the corrected route.
 const NO_STEP: u32 = u32::MAX;
 
 /// Whether the end would hide the missing parts of a failure step. A step that has sent its last part has an end of its own.
