@@ -21,6 +21,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         source: Source::Debian(&[
             file("/usr/sbin/samba", "samba-ad-dc"),
             file("/usr/lib/*/samba/ldb/samba_dsdb.so", "samba-dsdb-modules"),
+            file("/usr/lib/*/samba/vfs/acl_xattr.so", "samba-vfs-modules"),
             file("/usr/share/samba/setup/provision.ldif", "samba-ad-provision"),
             file("/usr/sbin/winbindd", "winbind"),
         ]),
