@@ -83,6 +83,9 @@ pub struct TickerCore {
     /// The last recorded lag that this node has measured itself, and the one before it.
     measured_lag_ms: Option<u64>,
     former_lag_ms: Option<u64>,
+    /// How far this machine's clock is ahead, and how far it was when this node last saw the log without the present doubt.
+    own_lag_ms: u64,
+    first_own_lag_ms: Option<u64>,
     status: TickerStatus,
 }
 
@@ -98,6 +101,7 @@ impl TickerCore {
         self.status.clock_error_ms = clock_error_ms(now.unix_ms, &observed.others_ms);
         self.doubt = self.doubt_at(heard_ms);
         self.has_doubt_changed = observed.records_doubts && self.doubt != observed.recorded_doubt;
+        self.own_lag_ms = now.unix_ms.saturating_sub(self.time.unix_ms());
         self.compare_lag(heard_ms, observed.recorded_lag_ms);
         self.status.is_ticking = observed.is_primary;
         self.status.next_deadline_ms = observed.next_deadline_ms;
@@ -147,6 +151,7 @@ impl TickerCore {
         if recorded_ms.is_none() {
             self.measured_lag_ms = None;
             self.former_lag_ms = None;
+            self.first_own_lag_ms = Some(self.own_lag_ms);
         }
         let Some((heard_ms, recorded_ms)) = heard_ms.zip(recorded_ms) else { return };
         let lag_ms = heard_ms.saturating_sub(self.time.unix_ms());
@@ -161,7 +166,11 @@ impl TickerCore {
     /// unless it undoes a step back.
     fn is_after_outage(&self, lag_ms: u64) -> bool {
         let is_undone = self.former_lag_ms.is_some_and(|former_ms| former_ms.abs_diff(lag_ms) <= CLOCK_TOLERANCE_MS);
-        self.measured_lag_ms.is_none_or(|measured_ms| lag_ms > measured_ms && !is_undone)
+        let is_first_lag = |first_ms: u64| first_ms.abs_diff(self.own_lag_ms) <= CLOCK_TOLERANCE_MS;
+        match self.measured_lag_ms {
+            Some(measured_ms) => lag_ms > measured_ms && !is_undone,
+            None => !self.first_own_lag_ms.is_some_and(is_first_lag),
+        }
     }
 
     fn doubt_at(&self, heard_ms: Option<u64>) -> Option<ClockDoubt> {

@@ -241,6 +241,22 @@ fn a_new_lag_is_proposed_with_its_cause() {
 }
 
 #[test]
+fn the_first_lag_follows_an_outage_unless_the_node_has_seen_the_doubt_begin() {
+    let log_ms = 100 * DAY_MS;
+    let before = Observed { jump_max_ms: DAY_MS / 2, records_doubts: true, ..primary(Some(0), log_ms) };
+    let during = Observed { recorded_doubt: Some(ClockDoubt::Behind), recorded_lag_ms: Some(0), ..before.clone() };
+    let look = |days: u64| Now { unix_ms: log_ms + days * DAY_MS, monotonic_ms: 0 };
+    for (days_before, is_after_outage) in [(Some(3), false), (Some(2), true), (None, true)] {
+        let mut core = TickerCore::default();
+        if let Some(days) = days_before {
+            core.on_look(&Observed { is_primary: false, ..before.clone() }, look(days));
+        }
+        let now_ms = core.on_look(&during, look(3)).unwrap();
+        assert_eq!(core.command(now_ms), Command::RecordClockLag { lag_ms: 3 * DAY_MS, is_after_outage });
+    }
+}
+
+#[test]
 fn a_new_cluster_follows_a_reboot_and_doubts_hours_in_either_direction() {
     let parameters = flotilla_config::parameters::Parameters(|name: &str| {
         flotilla_config::parameters::stricter_value(name).map(str::to_owned)

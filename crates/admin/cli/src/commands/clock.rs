@@ -21,6 +21,7 @@ const BACK: &str = "Files, transfers, retries and sessions with later dates move
     A schedule that has already run for a later time is suspended: see 'flotilla schedule list', and resume it. \
     If you resume it before that time, it runs for that time again. \
     Guards hold the files whose twins they may have forgotten too early, until 'flotilla guard trust'. \
+    The results of later deadlines are dropped, and do not return if this was a mistake. \
     The audit log keeps its dates, and so do events that an application has delayed.";
 
 #[derive(Debug, Subcommand)]

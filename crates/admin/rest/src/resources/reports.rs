@@ -215,9 +215,10 @@ fn uncertain_deadlines(state: &State, month: Month, items: &[AccountReport]) -> 
     let first = minute(from_ms(periods.first()?.0));
     let last = minute(from_ms(periods.last()?.1));
     let text =
-        format!("Between {first} and {last}, a doubt about the time may have made results of open deadlines wrong.");
+        format!("Between {first} and {last}, a doubt about the time may have falsified or dropped deadline results.");
     let note = ReportNote { code: "deadlines-uncertain".to_owned(), text, is_gap: false };
-    items.iter().any(|row| row.figures.deadlines() > 0).then_some(note)
+    // A correction back may have dropped all results of the month.
+    (!state.expectations.is_empty() || items.iter().any(|row| row.figures.deadlines() > 0)).then_some(note)
 }
 
 /// A retry corrects the figures through its transfer, so it cannot do that once the transfer has expired.

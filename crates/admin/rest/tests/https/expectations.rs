@@ -1,7 +1,7 @@
 //! Expected files: their settings, their paged states, and who may see them.
 
-use flotilla_api::{DeadlinesQuery, ExpectationOwnerQuery, ExpectationSettings, ExpectationsQuery};
-use flotilla_model::{Command, NodeId, Release};
+use flotilla_api::{DeadlinesQuery, ExpectationOwnerQuery, ExpectationSettings, ExpectationsQuery, MonthlyReportQuery};
+use flotilla_model::{ClockDoubt, Command, NodeId, Release};
 use flotilla_routes::DeadlinePlanner;
 
 use crate::harness::{Harness, NOW_MS, code};
@@ -58,6 +58,31 @@ async fn expectations_are_set_judged_paged_and_removed() {
     assert_eq!(findings().await, [""; 0]);
     assert_eq!((judge(&harness, start_ms + 3 * DAY_MS), harness.log.state().expectations.watches().len()), (2, 0));
     assert_eq!(client.deadlines(&DeadlinesQuery::default()).await.unwrap().items[0].state, "paused");
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_jump_of_the_clocks_marks_results_in_the_metrics_and_the_monthly_report() {
+    let (harness, _) = scene().await;
+    harness.log.apply(harness.log.state().use_formats(Release::newest(), "", NOW_MS));
+    let client = harness.local();
+    let settings = ExpectationSettings { by: Some("06:00".to_owned()), ..ExpectationSettings::default() };
+    client.put_expectation(&of("ann"), "daily", &settings, Some(0)).await.unwrap();
+    let marks = async || {
+        let query = MonthlyReportQuery { account: None, group: None, month: Some("2023-11".to_owned()) };
+        let notes = client.monthly_report(&query).await.unwrap().notes;
+        let is_counted = client.metrics().await.unwrap().contains("flotilla_uncertain_deadlines 1");
+        [is_counted, notes.iter().any(|note| note.code == "deadlines-uncertain")]
+    };
+    let start_ms = harness.log.state().clock_ms().next_multiple_of(DAY_MS);
+    judge(&harness, start_ms);
+    assert_eq!(marks().await, [false, false]);
+
+    let later_ms = start_ms + DAY_MS / 2;
+    harness.log.apply(Command::SetClockDoubt { doubt: Some(ClockDoubt::Jumped), now_ms: start_ms });
+    harness.log.apply(Command::SetClockDoubt { doubt: None, now_ms: later_ms });
+    judge(&harness, later_ms);
+    assert_eq!(marks().await, [true, true]);
     harness.stop().await;
 }
 

@@ -173,6 +173,7 @@ impl State {
             return Ok(Outcome::Done);
         };
         if is_after_outage {
+            period.has_uncertain_counts |= period.lag_ms == 0 && self.expectations.has_file_after(period.after_ms);
             period.note_outage(self.clock_ms());
             self.advance_clock(self.clock_ms().saturating_add(1));
         }
@@ -198,6 +199,9 @@ impl State {
         self.parameters.unset_without_history(CLOCK_DOUBT);
         let is_behind = now_ms > self.clock_ms().saturating_add(CLOCK_TOLERANCE_MS);
         if is_behind {
+            // A further outage may have ended too recently for its record.
+            let is_lag_unknown = now_ms - self.clock_ms() > period.lag_ms.saturating_add(CLOCK_TOLERANCE_MS);
+            period.has_uncertain_counts |= is_lag_unknown && self.expectations.has_file_after(period.after_ms);
             if let Some(floor_ms) = self.undone_setback_ms(now_ms) {
                 period.extend_back_to(floor_ms);
             }

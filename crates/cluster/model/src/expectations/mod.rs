@@ -96,6 +96,10 @@ impl Expectations {
         }
     }
 
+    pub(crate) fn has_file_after(&self, after_ms: u64) -> bool {
+        self.watches.values().any(|watch| watch.has_file_after(after_ms))
+    }
+
     /// Counts the files that have waited for the end of a doubt, whose dates were right.
     pub(crate) fn count_kept_files(&mut self) {
         for (key, watch) in self.watches.clone().iter() {

@@ -385,6 +385,11 @@ impl DeadlineWatch {
         self.unassigned.len() + 2 * FILES_MAX > KEPT_MAX
     }
 
+    pub(super) fn has_file_after(&self, after_ms: u64) -> bool {
+        let counted = self.passed.iter().chain(&self.next).flat_map(|deadline| &deadline.files);
+        counted.chain(&self.unassigned).any(|file| file.at_ms > after_ms)
+    }
+
     /// Returns the watch after a doubt whose dates were right, or `None` if no file has waited.
     pub(super) fn with_kept_files_counted(&self) -> Option<Self> {
         self.unassigned.first()?;

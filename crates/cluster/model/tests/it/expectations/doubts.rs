@@ -214,3 +214,18 @@ fn the_report_of_a_recovery_has_the_time_of_the_clocks_and_the_deadlines_of_a_do
         assert_eq!(line.map(|line| (line.count, line.remedy.as_str())), expected, "{lag_hours}");
     }
 }
+
+#[test]
+fn results_are_uncertain_if_a_file_has_come_before_an_unrecorded_outage() {
+    let lag_ms = DAY + 13 * HOUR;
+    let record = |is_after_outage| vec![Command::RecordClockLag { lag_ms, is_after_outage }];
+    for (records, is_uncertain) in [(record(false), false), (record(true), true), (Vec::new(), true)] {
+        let mut state = expecting(csv(1));
+        apply(&mut state, [Command::SetClockDoubt { doubt: Some(ClockDoubt::Behind), now_ms: CREATED_MS }]);
+        upload(&mut state, "in/a.csv", 1, 1);
+        apply(&mut state, records.clone());
+        let now_ms = state.clock_ms() + lag_ms;
+        apply(&mut state, [Command::SetClockDoubt { doubt: None, now_ms }]);
+        assert_eq!((shown(&mut state, "b"), uncertain(&state).0), ((Met, 1), is_uncertain), "{records:?}");
+    }
+}
