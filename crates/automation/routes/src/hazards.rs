@@ -1,6 +1,6 @@
 //! Valid routes that can double, lose or misdeliver a file without any failure. A cluster that asks when in doubt refuses them.
 
-use flotilla_model::{AccountName, FilePath, Route, State, Step};
+use flotilla_model::{AccountName, FilePath, Route, State, Step, routes};
 
 use crate::{
     MoveStep, NextFiles, OrderError, RenameStep, SelectStep, StepChange, StepEffects, colliding_partners,
@@ -23,6 +23,7 @@ pub enum Hazard {
     UncheckedCompanions,
     GuardBeforeOpening,
     RepeatedDelivery,
+    RepeatedSelection,
     UndeclaredCleanUp,
     LastingTrigger,
     OverwritingPartners,
@@ -47,6 +48,7 @@ pub fn route_hazards(state: &State, steps: &[Step], users: RouteUsers<'_>) -> Ve
     let rivalries = rivalries.into_iter().map(|(hazard, message)| (hazard, of_kind("fetch", Some(message))));
     let found = [
         (Hazard::RepeatedDelivery, repeated_delivery(steps).filter(|_| !is_paused(steps))),
+        (Hazard::RepeatedSelection, repeated_selection(steps)),
         (Hazard::UndeclaredCleanUp, undeclared_clean_up(steps)),
         (Hazard::LastingTrigger, crate::setting_warnings::lasting_trigger(steps).filter(|_| delivers(steps))),
         (Hazard::OverwritingPartners, overwriting_partners(state, steps, users)),
@@ -159,6 +161,43 @@ fn selects_own_results(select: &SelectStep, steps: &[Step], position: usize) -> 
         && example.is_ok_and(|path| route.leaves_results_for(position + 1, &path, &steps[position]))
 }
 
+/// Finds a `select` whose files an earlier one has all taken, so that the steps after it would be skipped. A run selects each file once.
+fn repeated_selection(steps: &[Step]) -> Option<OrderError> {
+    let normal = steps.split(|step| *step == Step::OnFailure).next().unwrap_or_default();
+    let brings_files = |step: &Step| {
+        step.kind() == "copy" || !matches!(StepEffects::of(step).next, NextFiles::Same | NextFiles::Selected)
+    };
+    let (earlier, position) = selections(normal).find_map(|(position, later)| {
+        let leaves_nothing = |(at, earlier): &(usize, SelectStep)| {
+            routes::condition_of(steps, *at).is_none()
+                && earlier.includes(&later)
+                && !steps[at + 1..position].iter().any(brings_files)
+        };
+        Some((selections(&normal[..position]).find(leaves_nothing)?.0, position))
+    })?;
+    let message = format!(
+        "step {} has already selected these files, and a run selects each file once, so the following steps would get none: \
+         remove this select",
+        earlier + 1
+    );
+    Some(OrderError::at(position, message))
+}
+
+impl SelectStep {
+    /// Whether this step takes every file that the other one would.
+    fn includes(&self, other: &Self) -> bool {
+        let folder_of = |step: &Self| step.folder.as_deref().unwrap_or_default().trim_matches('/').to_owned();
+        let takes_all = self.names.is_empty() || self.names.iter().any(|name| name == "*");
+        let has_names = !other.names.is_empty() && other.names.iter().all(|name| self.names.contains(name));
+        folder_of(self) == folder_of(other)
+            && (takes_all || has_names)
+            && (self.recursive || !other.recursive)
+            && (self.imported || !other.imported)
+            && (self.older_than.is_none() || self.older_than == other.older_than)
+            && (self.fetched_before.is_none() || self.fetched_before == other.fetched_before)
+    }
+}
+
 /// Answers do not wait for a clean-up, so a schedule that pays must not look like one.
 fn undeclared_clean_up(steps: &[Step]) -> Option<OrderError> {
     let (position, _) = selections(steps).find(|(_, select)| !select.archives)?;
@@ -241,6 +280,10 @@ mod tests {
             ("schedule every=1h; select; rename name={name}.out; send site=a; delete", None),
             ("schedule every=1h; select; move account=bank", None),
             ("schedule every=1h; select repeats; send site=a; select folder=b; send site=a; delete", None),
+            ("select repeats; send site=a; select; send site=b; delete", Some("step 1 has already selected")),
+            ("select repeats; send site=a; select names=*.xml; send site=b; delete", Some("already selected")),
+            ("select names=*.xml repeats; send site=a; select; send site=b; delete", None),
+            ("select repeats; send site=a; fetch site=a; select; send site=b; delete", None),
             ("schedule every=1h paused; select; send site=a", None),
             ("schedule every=1h; select; checksum", None),
             ("schedule every=1h; select older_than=2d; send site=a; delete", Some("clean-up")),

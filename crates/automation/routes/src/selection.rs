@@ -170,7 +170,11 @@ pub fn selected(
         |name: &str| names.iter().any(|pattern| temporary.contain(pattern) && matches_pattern(pattern, name));
     let folder = values.folder(step.folder.as_deref().unwrap_or_default(), 0)?;
     let owner = state.owner_of(account, &folder);
-    let route = state.queue.events().get(&flotilla_model::EventId(values.event)).map(|event| &*event.route);
+    let run = state.queue.events().get(&flotilla_model::EventId(values.event));
+    let route = run.map(|event| &*event.route);
+    let reserved = runs::reserved_files(state, account);
+    let originals = run.map(|event| state.runs.originals(event)).unwrap_or_default().into_iter();
+    let own: BTreeSet<_> = originals.map(|one| (one.path, one.blob)).filter(|one| reserved.contains(one)).collect();
     // The event for a file in a shared folder belongs to the account that sent it.
     let is_unfinished = |blob: BlobId| {
         state.queue.events_of_contents(blob).filter(|event| event.id.0 != values.event).any(|event| {
@@ -186,43 +190,40 @@ pub fn selected(
     let mut imported = 0_u64;
     let mut withheld = 0_u64;
     let mut waiting = 0_u64;
+    let mut taken = 0_u64;
     let spares_waiting = step.older_than.is_some() && only_deletes(steps) && state.parameters.asks_when_in_doubt();
     let mut collector = Collector::default();
-    collector.walk(
-        state,
-        account,
-        &folder,
-        step.recursive,
-        &runs::reserved_files(state, account),
-        |path, name, row| {
-            let sent_as = || files::name_before_numbering(state, row.transfer, name);
-            let matches = (matches_any(&names, name) || sent_as().is_some_and(|sent| matches_any(&names, &sent)))
-                && (!temporary.contain(name) || takes_temporary(name))
-                && arrived_until_ms.is_none_or(|until| row.arrived_ms <= until)
-                && fetched_until_ms.is_none_or(|until| row.fetched_ms.is_some_and(|fetched| fetched <= until))
-                && !is_unfinished(row.blob);
-            if matches && flotilla_model::holds::contains_withheld(state, row, route) {
-                withheld += 1;
-                return false;
-            }
-            if matches
-                && spares_waiting
-                && FilePath::parse(path).is_ok_and(|path| state.awaits_delivery_at(account, &path, row))
-            {
-                waiting += 1;
-                return false;
-            }
-            let is_old = matches && row.is_imported() && !takes_imported;
-            imported += u64::from(is_old);
-            matches && !is_old
-        },
-    );
+    collector.walk(state, account, &folder, step.recursive, &reserved, |path, name, row| {
+        let sent_as = || files::name_before_numbering(state, row.transfer, name);
+        let matches = (matches_any(&names, name) || sent_as().is_some_and(|sent| matches_any(&names, &sent)))
+            && (!temporary.contain(name) || takes_temporary(name))
+            && arrived_until_ms.is_none_or(|until| row.arrived_ms <= until)
+            && fetched_until_ms.is_none_or(|until| row.fetched_ms.is_some_and(|fetched| fetched <= until))
+            && !is_unfinished(row.blob);
+        if matches && flotilla_model::holds::contains_withheld(state, row, route) {
+            withheld += 1;
+            return false;
+        }
+        if matches
+            && spares_waiting
+            && FilePath::parse(path).is_ok_and(|path| state.awaits_delivery_at(account, &path, row))
+        {
+            waiting += 1;
+            return false;
+        }
+        let is_own = |path| own.contains(&(path, row.blob));
+        taken += u64::from(matches && !own.is_empty() && FilePath::parse(path).is_ok_and(is_own));
+        let is_old = matches && row.is_imported() && !takes_imported;
+        imported += u64::from(is_old);
+        matches && !is_old
+    });
     let mut selection = collector.into_selection(account);
     let remarks = [
         selection.left_out.take(),
         (imported > 0).then(|| format!("imported files left out: {imported}; `imported=true` takes them{condition}")),
         (selection.remaining > 0).then(|| format!("files that do not fit into this run: {}", selection.remaining)),
         (withheld > 0).then(|| format!("held, rejected or unchecked files left out: {withheld}")),
+        (taken > 0).then(|| format!("files left out because an earlier step of this run has taken them: {taken}")),
         (waiting > 0).then(|| format!("files left out because they await their delivery: {waiting}")),
     ];
     selection.left_out = remarks.into_iter().flatten().reduce(|all, next| format!("{all}; {next}"));
