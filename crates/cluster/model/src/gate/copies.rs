@@ -1,12 +1,13 @@
 //! The deliveries that have happened. Those of a guarded file stay with its standing; those of other files only until a schedule's run
-//! has finished them, so that the run after a discarded one repeats none. The steps after `on-failure` leave records of all files.
+//! has finished them, so that the run after a discarded one repeats none. The steps after `on-failure` leave records of all files, and
+//! so do [replaced steps](super::served_folders).
 
 use std::hash::{Hash, Hasher};
 
 use serde::{Deserialize, Serialize};
 
 use super::Gate;
-use super::flights::{FlightKey, end_flights};
+use super::flights::{Flight, FlightKey, end_flights};
 use super::objection::Objection;
 use super::part_copies::digest_of_portions;
 use super::passage::{Passage, Recipient, part_of};
@@ -65,7 +66,7 @@ pub(super) struct DeliveryRecord {
     /// The step follows `on-failure`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) is_fallback: bool,
-    /// Only of such a step.
+    /// Only of such a step, or of a file without a guard.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) folder: Option<TargetFolder>,
 }
@@ -109,11 +110,15 @@ impl DeliveryRecord {
     /// The delivery of one of the event's files.
     pub(super) fn of_flight(state: &State, event: &EventRecord, key: FlightKey, end: Option<RunEnd>) -> Self {
         let is_fallback = super::fallbacks::is_failure_step(event, key.step);
+        let lacks_guard = |flight: &Flight| flight.records.iter().any(|one| !state.gate.is_guarded(one.file));
+        let needs_folder = is_fallback
+            || (state.formats().has(crate::Feature::BalancedDays)
+                && state.gate.flights.get(&key).is_some_and(lacks_guard));
         let folder_of = |step| {
             let listed = state.runs.files().get(&event.id).and_then(|files| files.get(key.position as usize));
             TargetFolder::of(step, listed.map(|one| &one.file).or(event.file()).map(|file| &file.path))
         };
-        let folder = event.route.steps.get(key.step as usize).filter(|_| is_fallback).and_then(folder_of);
+        let folder = event.route.steps.get(key.step as usize).filter(|_| needs_folder).and_then(folder_of);
         Self { is_fallback, folder, ..Self::once(event.run_id(), key.step, end) }
     }
 

@@ -11,6 +11,7 @@ use super::copies::{DeliveryKey, DeliveryRecord, RunEnd, ScheduledWork};
 use super::fallbacks::{copies_after_failure, is_failure_step, is_fallback_of_guard};
 use super::passage::{Departure, Passage, Recipient};
 use super::places::{SitePlace, note_version};
+use super::served_folders::is_redirected;
 use super::share_entries::repeated_file;
 use super::standing::{is_shared, track};
 use crate::ids::{EventId, Sha256, TransferId};
@@ -143,6 +144,7 @@ impl Passage<'_> {
         let awaits_guard = matches!(recipient, Recipient::SharedFolder(_)) && self.event.route.has_guard();
         let records_all = schedule.is_some()
             || awaits_guard
+            || is_redirected(self.state, self.event)
             || copies_after_failure(self.event, self.index)
             || is_fallback_of_guard(self.state, self.event, self.index);
         let mut files = self.transfers_at(key.position);

@@ -12,7 +12,7 @@
 //! | `aliases` | sites that lead to the same folder |
 //! | `refusals` | failed sends of files without a guard |
 //! | `fallbacks` | the steps after `on-failure` |
-//! | `same_folder`, `target_folder` | such a step and a normal one that lead to the same folder |
+//! | `same_folder`, `target_folder`, `served_folders` | steps that lead to a folder which has the file, also without a guard |
 //! | `archives` | duplicates among unpacked files, and the members of a rejected archive |
 //! | `share_entries` | steps that deliver by writing into a shared folder |
 //! | `sender_entries` | moves and copies into a shared folder by the sender itself |
@@ -75,6 +75,7 @@ mod repeated_results;
 mod ruling;
 mod same_folder;
 mod sender_entries;
+mod served_folders;
 mod share_entries;
 mod shared_uploads;
 mod shares;
@@ -134,13 +135,16 @@ pub(crate) use other_runs::{files_in_other_runs, files_with_part_in_other_runs};
 pub(crate) use packed::{packed_records, with_packed};
 pub(crate) use part_copies::{digest_of_part, files_with_unsent_part, has_equal_parts};
 pub(crate) use part_runs::{follow_parts, note_passed_parts};
-pub(crate) use parts::{has_waiting_part, mark_for_parts, note_selected_parts};
+pub(crate) use parts::{
+    has_waiting_part, have_parts_lost_schedule, mark_for_parts, may_get_part_back, note_selected_parts,
+};
 pub use places::arrived_elsewhere;
 pub(crate) use places::note_places;
 pub(crate) use recent_fetches::note_recent_fetch;
 pub(crate) use refusals::has_failed_to_send;
 pub(crate) use repeated_results::{is_doubled_without_guard, repeated_results};
 pub(crate) use sender_entries::{FolderEntries, SenderEntry};
+pub(crate) use served_folders::ServedFolders;
 pub(crate) use shared_uploads::{
     is_release_outdated, note_readable_upload, note_unread_upload, unread_upload, unshared_upload,
 };

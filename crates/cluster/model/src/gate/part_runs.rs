@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::later_runs::awaits_owner;
 use super::parts::{
-    Fates, PartFate, is_awaited_by_owner, is_part_before_guard, is_taken_in_parts, settle_parts, update_mark,
+    Fates, PartFate, hands_files_over, is_awaited_by_owner, is_taken_in_parts, is_unguarded_part, settle_parts,
+    update_mark,
 };
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
-use crate::queue::{EventEnd, EventRecord};
+use crate::queue::{EventEnd, EventRecord, FileSubject};
 use crate::routes::{Step, passing_steps};
 use crate::runs::{self, DeliveryState, WorkFile};
 use crate::state::State;
@@ -32,19 +33,19 @@ pub(crate) fn follow_parts(state: &mut State, event: &EventRecord, end: EventEnd
     if end == EventEnd::Completed {
         note_clean_up(state, event, &files);
     } else {
-        return_unsent_parts(state, event);
+        return_unsent_parts(state, event, &files);
     }
     files.into_iter().for_each(|file| forget_unawaited_parts(state, file));
 }
 
 /// Records the parts that a schedule has made, moved or copied, and leaves to a further run.
 pub(crate) fn note_passed_parts(state: &mut State, event: &EventRecord, files: &[WorkFile]) {
-    if event.file().is_some() || passing_steps(&event.route.steps).next().is_some() {
+    if event.file().is_some() || hands_files_over(&event.route) {
         return;
     }
     let is_passed_on = |one: &&WorkFile| {
         let WorkFile { account, file } = one;
-        (is_taken_in_parts(state, file.transfer) || is_part_before_guard(state, one))
+        (is_taken_in_parts(state, file.transfer) || is_unguarded_part(state, one))
             && state.gate.fate_of(file.transfer, file.blob).is_none()
             && runs::is_in_folder(state, account, &file.path, file.blob)
             && is_awaited_by_owner(state, account, &file.path, file.transfer)
@@ -77,23 +78,35 @@ fn note_shared_parts(state: &mut State, event: &EventRecord, files: &[WorkFile])
     }
 }
 
-/// The parts that an abandoned run has certainly not sent wait for the next one.
-fn return_unsent_parts(state: &mut State, event: &EventRecord) {
+/// The parts that an abandoned run has certainly not sent wait for the next one, unless an earlier run has delivered them.
+fn return_unsent_parts(state: &mut State, event: &EventRecord, files: &[TransferId]) {
     let steps = (0..).zip(&event.route.steps).take_while(|(_, step)| **step != Step::OnFailure);
     let open = steps.skip(state.runs.open_step(event) as usize);
-    let Some((index, _)) = open.filter(|(_, step)| step.passes_file_on() && !step.has_several_destinations()).last()
-    else {
-        return;
-    };
+    let last = open.filter(|(_, step)| step.passes_file_on()).last();
+    let Some((index, step)) = last.filter(|_| !event.route.only_archives()) else { return };
     let sent = state.runs.deliveries(event.id, index);
+    let has_several_destinations = step.has_several_destinations();
+
+    let progress: BTreeMap<_, _> = files.iter().map(|file| (*file, state.progress_of_parts(*file))).collect();
+    let is_unsent = |position: u32, one: &WorkFile| {
+        let FileSubject { transfer, blob, .. } = one.file;
+        let Some(progress) = progress.get(&transfer).map(|of| of(one)) else { return false };
+        let was_awaited = state.gate.standings.get(&transfer).is_some_and(|row| row.awaited_names.contains_key(&blob));
+        let is_left = if has_several_destinations {
+            !progress.lacking.is_empty()
+        } else {
+            sent.state_of(position) == DeliveryState::NotDelivered
+        };
+        is_left && (was_awaited || !progress.may_have_arrived)
+    };
     let mut unsent = Fates::new();
-    for (position, WorkFile { file, .. }) in (0..).zip(state.runs.work_files(event)) {
-        if state.gate.fate_of(file.transfer, file.blob) == Some(PartFate::Selected)
-            && sent.state_of(position) == DeliveryState::NotDelivered
-        {
-            unsent.entry(file.transfer).or_default().push((file.blob, PartFate::Awaited));
+    for (position, one) in (0..).zip(state.runs.work_files(event)) {
+        let FileSubject { transfer, blob, .. } = one.file;
+        if state.gate.fate_of(transfer, blob) == Some(PartFate::Selected) && is_unsent(position, &one) {
+            unsent.entry(transfer).or_default().push((blob, PartFate::Awaited));
         }
     }
+    drop(progress);
     unsent.into_iter().for_each(|(file, fates)| state.gate.set_fates(file, &fates));
 }
 
@@ -116,7 +129,7 @@ fn forget_unawaited_parts(state: &mut State, file: TransferId) {
 /// Settles the parts that a completed run has only cleared away.
 fn note_clean_up(state: &mut State, event: &EventRecord, files: &[TransferId]) {
     let steps = &event.route.steps;
-    if event.route.has_guard() || passing_steps(steps).next().is_some() {
+    if !event.route.only_archives() && (event.route.has_guard() || passing_steps(steps).next().is_some()) {
         return;
     }
     let is_open = |(_, fate): &(BlobId, PartFate)| matches!(fate, PartFate::Awaited | PartFate::Downloaded);
@@ -137,7 +150,7 @@ fn note_clean_up(state: &mut State, event: &EventRecord, files: &[TransferId]) {
         names.entry(blob).or_default().extend(is_present.then_some(path));
     }
     // A copy or a result may be waiting for a later run.
-    let has_copies = steps.iter().any(|step| step.kind() == "copy");
+    let has_copies = steps.iter().any(|step| step.kind() == "copy" && !step.passes_file_on());
     let is_on_its_way = |one: &WorkFile| {
         runs::is_in_folder(state, account, &one.file.path, one.file.blob)
             && is_awaited_by_owner(state, account, &one.file.path, one.file.transfer)

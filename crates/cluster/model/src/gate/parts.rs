@@ -1,4 +1,4 @@
-//! The fate of each part of a guarded archive that later runs, or the owner of a shared folder, take one by one. The parts share one
+//! The fate of each part of an archive that later runs, or the owner of a shared folder, take one by one. The parts share one
 //! transfer and its mark, so one part must neither hide the loss of another nor answer for it.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,7 +12,7 @@ use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::EventRecord;
 use crate::reconciliation::PartNews;
-use crate::routes::{passing_steps, wait_for_run};
+use crate::routes::{Route, passing_steps, wait_for_run};
 use crate::runs::{self, WorkFile};
 use crate::state::State;
 use crate::transfers::{self, MarkChange, Undelivered};
@@ -84,14 +84,20 @@ pub(super) fn has_parts(state: &State, file: TransferId) -> bool {
         && state.formats().has(Feature::BalancedDays)
 }
 
-/// Whether this is one of several parts that a later run is going to take to their first guard.
-pub(super) fn is_part_before_guard(state: &State, one: &WorkFile) -> bool {
-    let file = one.file.transfer;
-    state.gate.standings.get(&file).is_some_and(|row| !row.is_guarded && row.has_parts)
-        && awaits_owner(state, &one.account, &one.file.path, file)
+/// Whether this is one of several parts without a guard that a later run is going to deliver, or to take to their first guard.
+pub(super) fn is_unguarded_part(state: &State, WorkFile { account, file }: &WorkFile) -> bool {
+    let awaits_schedule =
+        || state.formats().has(Feature::BalancedDays) && wait_for_run(state, account, &file.path).is_some();
+    state.gate.standings.get(&file.transfer).is_some_and(|row| !row.is_guarded && row.has_parts)
+        && (awaits_schedule() || awaits_owner(state, account, &file.path, file.transfer))
 }
 
-/// Whether the file is an archive that has a guard or awaits one, and that no run has delivered as a whole.
+/// Whether a part has been delivered. The records of a file without a guard end with their run.
+fn has_sent_part(state: &State, file: TransferId) -> bool {
+    has_gone_beyond_shares(state, file) || (!state.gate.is_guarded(file) && reconciliation::has_delivery(state, file))
+}
+
+/// Whether the file is an archive that has a guard or awaited parts, and that no run has delivered as a whole.
 pub(super) fn is_taken_in_parts(state: &State, file: TransferId) -> bool {
     state.gate.standings.get(&file).is_some_and(|row| (row.is_guarded || !row.parts.is_empty()) && row.has_parts)
         && state.formats().has(Feature::BalancedDays)
@@ -114,14 +120,20 @@ pub(crate) fn has_waiting_part(state: &State, file: TransferId) -> bool {
         })
 }
 
+/// Whether a lost part is still stored, so that somebody could put it back.
+pub(crate) fn may_get_part_back(state: &State, file: TransferId) -> bool {
+    state.gate.parts_of(file).any(|(blob, fate)| fate == PartFate::Lost && state.contents.has_contents(blob))
+}
+
 pub(super) fn is_in_run(state: &State, account: &AccountName, contents: BlobId) -> bool {
     runs::contents_selected_by_others(state, account).any(|other| other == contents)
 }
 
 /// Whether a run of `owner` has selected a part, and has not delivered it yet.
 fn has_part_on_its_way(state: &State, owner: &AccountName, file: TransferId) -> bool {
-    let mut selected = state.gate.parts_of(file).filter(|(_, fate)| *fate == PartFate::Selected);
-    selected.any(|(blob, _)| is_in_run(state, owner, blob) || !has_gone_beyond_shares(state, file))
+    let is_selected = |blob: BlobId| state.gate.fate_of(file, blob) == Some(PartFate::Selected);
+    state.gate.parts_of(file).any(|(_, fate)| fate == PartFate::Selected)
+        && (!has_sent_part(state, file) || runs::contents_selected_by_others(state, owner).any(is_selected))
 }
 
 fn has_unsettled_part(state: &State, file: TransferId) -> bool {
@@ -179,17 +191,30 @@ pub(super) fn settle_parts(state: &mut State, owner: &AccountName, file: Transfe
     }
 }
 
+/// Whether the route sends, publishes or moves its files to a destination. A call or a copy may only announce them.
+pub(super) fn hands_files_over(route: &Route) -> bool {
+    passing_steps(&route.steps).any(|step| matches!(step.kind(), "send" | "publish") || step.is_move())
+}
+
+/// Whether parts still lie where a run was going to take them, although none is set up for that any more.
+pub(crate) fn have_parts_lost_schedule(state: &State, file: TransferId) -> bool {
+    let names = state.gate.standings.get(&file).into_iter().flat_map(|row| &row.awaited_names);
+    let mut present =
+        names.filter(|(blob, (account, path))| runs::is_in_folder(state, account, path, **blob)).peekable();
+    present.peek().is_some() && present.all(|(_, (account, path))| !is_awaited_by_owner(state, account, path, file))
+}
+
 /// Records the parts that the completed run of an upload leaves to later runs. Returns whether there are any.
 pub(super) fn note_parts(state: &mut State, event: &EventRecord, stranded: &BTreeSet<BlobId>) -> bool {
     let Some(file) = event.file().map(|own| own.transfer) else { return false };
-    if state.gate.is_in_one_piece(file) || passing_steps(&event.route.steps).next().is_some() {
+    if state.gate.is_in_one_piece(file) || hands_files_over(&event.route) {
         return false;
     }
     let files = state.runs.work_files(event);
-    if !has_parts(state, file) && !files.iter().any(|one| is_part_before_guard(state, one)) {
+    if !has_parts(state, file) && !files.iter().any(|one| is_unguarded_part(state, one)) {
         return false;
     }
-    let is_partly_sent = has_gone_beyond_shares(state, file);
+    let is_partly_sent = has_gone_beyond_shares(state, file) || passing_steps(&event.route.steps).next().is_some();
     // A schedule may select a part as soon as it has passed its checks.
     let owners: BTreeSet<_> = files.iter().map(|one| state.owner_of(&one.account, one.file.path.as_str())).collect();
     let selected: BTreeSet<_> = owners.iter().flat_map(|one| runs::contents_selected_by_others(state, one)).collect();
@@ -222,6 +247,9 @@ pub(super) fn note_parts(state: &mut State, event: &EventRecord, stranded: &BTre
 
 /// Records the parts that a run has selected for a delivery. Those that it is going to share or prepare begin without a fate.
 pub(crate) fn note_selected_parts(state: &mut State, event: &EventRecord, step: u32, files: &[WorkFile]) {
+    if event.route.only_archives() {
+        return;
+    }
     let mut selected: BTreeMap<TransferId, Vec<&WorkFile>> = BTreeMap::new();
     for one in files.iter().filter(|one| is_taken_in_parts(state, one.file.transfer)) {
         selected.entry(one.file.transfer).or_default().push(one);
@@ -271,7 +299,7 @@ fn is_decided_by_fate(state: &State, file: &FileRecord) -> bool {
                 state.transfer(id).and_then(|row| row.event).is_some_and(|run| state.queue.events().contains(&run));
             is_taken_in_parts(state, id) && !is_running && file.fetched_ms.is_none()
         }
-        Some(PartFate::Selected) => has_gone_beyond_shares(state, id),
+        Some(PartFate::Selected) => has_sent_part(state, id),
         Some(_) => true,
     }
 }

@@ -1,7 +1,8 @@
-//! A failure step and a normal step that lead to the same folder, possibly through two sites on one server. Only one of them may
-//! deliver a file there, also without a guard.
+//! Steps that lead to the same folder, possibly through two sites on one server. Also without a guard, a file enters it only once,
+//! unless the normal steps of one route ask for more.
 
-use std::collections::BTreeMap;
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, HashMap};
 
 use super::aliases::roots_on_one_server;
 use super::copies::{DeliveryKey, DeliveryRecord};
@@ -9,17 +10,12 @@ use super::fallbacks::is_failure_step;
 use super::objection::Objection;
 use super::passage::{Passage, Recipient};
 use super::ruling::Judge;
+use super::served_folders::{ReachedSteps, is_redirected};
 use super::target_folder::TargetFolder;
 use crate::ids::TransferId;
-use crate::queue::{EventRecord, EventState};
-use crate::routes::{Destination, Step};
-use crate::runs::DeliveryState;
+use crate::queue::EventRecord;
+use crate::routes::Step;
 use crate::state::State;
-
-/// Whether the run has the same files, in the same order, after this step.
-fn keeps_files(step: &Step) -> bool {
-    step.passes_file_on() || matches!(step.kind(), "notify" | "log" | "on-failure")
-}
 
 impl Passage<'_> {
     /// The folder of the run's step at `index`, or of one of its destinations.
@@ -52,61 +48,61 @@ impl Passage<'_> {
         records.collect()
     }
 
-    /// Whether the step at which the event has stopped may have delivered the file. It had finished `done` files.
-    fn may_have_sent(&self, event: &EventRecord, index: u32, done: u32, file: TransferId) -> bool {
-        let known = self.state.runs.deliveries(event.id, index);
-        let mut failure_steps = self.run.route.steps.iter().skip_while(|step| **step != Step::OnFailure);
-        if !failure_steps.all(keeps_files) {
-            return done > 0 || known.delivered().next().is_some() || known.in_doubt().next().is_some();
+    /// The copies in this step's folder from a discarded run of its schedule, or from steps that an operator has taken out of its run.
+    fn earlier_passes_in_folder(
+        &self,
+        file: TransferId,
+        to: &Recipient,
+        is_wanted: impl Fn(&Recipient) -> bool,
+    ) -> Vec<(&DeliveryKey, &DeliveryRecord)> {
+        if self.state.gate.is_guarded(file) {
+            return Vec::new();
         }
-        let has_left = |position: &u32| *position < done || known.state_of(*position) != DeliveryState::NotDelivered;
-        self.positions_of(file).iter().any(has_left)
+        let targets = LazyCell::new(|| self.reached_steps().targets());
+        let is_replaced = |key: &DeliveryKey, record: &DeliveryRecord| {
+            // A corrected step continues the work of the former one. Only the steps of sites always name their recipient.
+            let may_repeat =
+                self.handles_failure() || (record.step != self.index && matches!(key.recipient, Recipient::Site(_)));
+            may_repeat && !targets.iter().any(|target| target.has_made(key, record))
+        };
+        let is_earlier_pass = |key: &DeliveryKey, record: &DeliveryRecord| match self.end_of(record) {
+            None => record.run == self.run.id && is_replaced(key, record),
+            // The schedule's copies at the recipient itself have their own objection.
+            Some(_) if record.schedule.is_some() => record.is_of_schedule(self.run) && key.recipient != *to,
+            Some(_) => record.run == self.run.id,
+        };
+        // The parts of an archive have thousands of records with one folder.
+        let mut verdicts = HashMap::new();
+        let records = self.state.gate.records_of(file).filter(|(key, record)| {
+            let judge = || is_earlier_pass(key, record) && self.may_reach(to, &key.recipient, record.folder.as_ref());
+            is_wanted(&key.recipient)
+                && !record.is_fallback
+                && *verdicts.entry((&key.recipient, *record)).or_insert_with(judge)
+        });
+        records.collect()
     }
 
-    /// Whether the normal step at `index` has given the file to the destination, or is still trying.
-    fn may_have_served(&self, index: u32, destination: &Destination, file: TransferId) -> bool {
-        let Self { state, run, .. } = *self;
-        if index < state.runs.open_step(run) {
-            return true;
-        }
-        if !run.route.steps[index as usize].has_several_destinations() {
-            let done = state.runs.run_failure(run.id).map_or(0, |failure| failure.progress.done);
-            return self.may_have_sent(run, index, done, file);
-        }
-        let open = state.runs.awaited_deliveries(run);
-        let mut events = open.iter().filter_map(|id| state.queue.events().get(id));
-        match events.find(|event| event.delivery().is_some_and(|origin| origin.destination == *destination)) {
-            None => !open.is_empty(),
-            Some(own) if own.id == self.event.id => false,
-            Some(own) => !matches!(own.state, EventState::Dead { .. }) || self.may_have_sent(own, index, 0, file),
-        }
+    fn reached_steps(&self) -> ReachedSteps<'_> {
+        ReachedSteps { state: self.state, run: self.run, at_gate: Some(self.event.id) }
     }
 
-    /// The recipients at which the run's normal steps have brought the file into this step's folder. They leave no records.
+    /// Whether the run's normal steps may not have been meant to deliver beside this one.
+    fn is_substitute(&self) -> bool {
+        self.handles_failure() || is_redirected(self.state, self.event)
+    }
+
+    /// The recipients at which the steps of the run's present route have brought the file into this step's folder.
     fn served_by_normal_steps(&self, file: TransferId, recipient: &Recipient) -> Vec<Recipient> {
-        let Self { state, run, .. } = *self;
-        let reached = run.route.steps.iter().enumerate().take(state.runs.open_step(run) as usize + 1);
-        // The steps before a `select` had other files.
-        let steps = reached.rev().take_while(|(_, step)| step.kind() != "select");
-        let mut served = Vec::new();
-        for (index, step) in steps.filter(|(index, _)| !state.runs.is_excluded(run, *index)) {
-            let index = index as u32;
-            let placed = step.receiving_account().map(|account| (account, step.clone()));
-            for (destination, single) in step.destinations().into_iter().chain(placed) {
-                let destination = destination.for_partner(state, &run.account);
-                let other = Recipient::from(destination.clone());
-                if self.may_reach(recipient, &other, self.folder_at(index, &single).as_ref())
-                    && self.may_have_served(index, &destination, file)
-                {
-                    served.push(other);
-                }
-            }
-        }
-        served
+        let reached = self.reached_steps();
+        let served = reached.targets().into_iter().filter(|target| {
+            self.may_reach(recipient, &target.recipient(), self.folder_at(target.index, &target.step).as_ref())
+                && reached.may_have_served(target, self.positions_of(file))
+        });
+        served.map(|target| target.recipient()).collect()
     }
 }
 
-/// Whether the step brings the file into a folder that the other kind of step has reached through another site.
+/// Whether the step brings the file into a folder that the other kind of step, or an earlier pass, has reached through another site.
 pub(super) fn repeats_at_alias(
     state: &State,
     event: &EventRecord,
@@ -116,9 +112,13 @@ pub(super) fn repeats_at_alias(
 ) -> bool {
     let has_copy = |at: Passage<'_>| {
         at.fallbacks_in_folder(file, to).iter().any(|(key, _)| key.recipient != *to)
-            || (at.handles_failure() && at.served_by_normal_steps(file, to).iter().any(|other| other != to))
+            || !at.earlier_passes_in_folder(file, to, |other| other != to).is_empty()
+            || (at.is_substitute() && at.served_by_normal_steps(file, to).iter().any(|other| other != to))
     };
-    (is_failure_step(event, step) || state.gate.records_of(file).any(|(_, record)| record.is_fallback))
+    let may_count = |record: &DeliveryRecord| record.is_fallback || record.folder.is_some();
+    (is_failure_step(event, step)
+        || is_redirected(state, event)
+        || state.gate.records_of(file).any(|(_, record)| may_count(record)))
         && Passage::of(state, event, step).is_some_and(has_copy)
 }
 
@@ -127,12 +127,12 @@ impl Judge<'_> {
     pub(super) fn examine_same_folder(&mut self, position: u32, file: TransferId, recipient: &Recipient) {
         let passage = self.passage;
         let is_recorded = passage.state.gate.standings.contains(&file);
-        if !(is_recorded || passage.handles_failure()) || !self.examined_folders.insert((file, recipient.clone())) {
+        if !(is_recorded || passage.is_substitute()) || !self.examined_folders.insert((file, recipient.clone())) {
             return;
         }
         let fallbacks = passage.fallbacks_in_folder(file, recipient);
         let mut copies: BTreeMap<Recipient, u32> = BTreeMap::new();
-        if passage.handles_failure() || !fallbacks.is_empty() {
+        if passage.is_substitute() || !fallbacks.is_empty() {
             for served in passage.served_by_normal_steps(file, recipient) {
                 *copies.entry(served).or_default() += 1;
             }
@@ -140,6 +140,9 @@ impl Judge<'_> {
         // The records at the recipient itself have their own objection. Here they keep an earlier release from covering a further copy.
         let follows_release = !passage.handles_failure() && copies.contains_key(recipient);
         for (key, record) in fallbacks.into_iter().filter(|(key, _)| key.recipient != *recipient || follows_release) {
+            *copies.entry(key.recipient.clone()).or_default() += record.times;
+        }
+        for (key, record) in passage.earlier_passes_in_folder(file, recipient, |_| true) {
             *copies.entry(key.recipient.clone()).or_default() += record.times;
         }
         for (recipient, count) in copies {

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::names::FilePath;
 use crate::routes::Step;
 
-/// Each delivery of a failure step stores the folder, so a longer one counts as unknown.
+/// Each record of a delivery may store the folder, so a longer one counts as unknown.
 const STORED_BYTES_MAX: usize = 255;
 
 /// The setting of a step, with its placeholders. It is in lower case, because some servers ignore case.

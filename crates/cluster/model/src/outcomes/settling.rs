@@ -160,6 +160,7 @@ fn examine(state: &mut State, key: &OutcomeKey, due: &mut VecDeque<OutcomeKey>) 
             || is_restoring
             || has_revocable_successor(state, key.0)
             || may_be_downloading(state, key.0)
+            || gate::may_get_part_back(state, key.0)
             || state.contents.has_contents(row.file.blob)
     };
     let may_return = may_change

@@ -27,8 +27,11 @@ impl State {
 
     /// Whether the undelivered file still lies in its account, although no run is going to take it from there any more.
     pub fn has_lost_schedule(&self, row: &Transfer) -> bool {
-        if !row.awaits_first_delivery() || self.gate.follows_parts(row.id) {
+        if !row.awaits_first_delivery() {
             return false;
+        }
+        if self.gate.follows_parts(row.id) {
+            return gate::have_parts_lost_schedule(self, row.id);
         }
         let account = &row.account;
         let mut found = BTreeSet::new();

@@ -101,6 +101,11 @@ impl Runs {
         self.current_branches(event).into_iter().flat_map(Branches::open).map(|branch| branch.event).collect()
     }
 
+    /// Whether the step at which the event stands has started a delivery to the destination.
+    pub(crate) fn has_branch_to(&self, event: &EventRecord, destination: &Destination) -> bool {
+        self.current_branches(event).is_some_and(|all| all.started.iter().any(|one| one.destination == *destination))
+    }
+
     pub(crate) fn is_blocked_by_deliveries(&self, event: &EventRecord) -> bool {
         matches!(event.state, EventState::Blocked { .. }) && self.current_branches(event).is_some()
     }

@@ -116,6 +116,7 @@ pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -
     }
     let corrected = current.filter(|_| former != current);
     let first_number = corrected.map(|step| number_after_delivery(state, event, progress, step)).transpose()?.flatten();
+    crate::gate::ServedFolders::before_correction(state, event, current).record(state, event);
     transfers::note_replaced_steps(state, event, route.steps.get(at..).unwrap_or_default());
     crate::reconciliation::note_corrected_step(state, event, current);
     end_failure_branch(state, event.id, event.next_step);

@@ -114,6 +114,7 @@ fn change_event(
         _ => {}
     }
     route.map_or(Ok(()), |route| super::current_route::check_other_steps(state, &event, &route.steps))?;
+    let served = route.map(|_| gate::ServedFolders::before_restart(state, &event)).unwrap_or_default();
     if act_on_deliveries(state, &event, action)? {
         return Ok(());
     }
@@ -129,6 +130,7 @@ fn change_event(
             if event.awaits_late_files() && state.formats().has(crate::Feature::SafeRecovery) {
                 super::branches::give_up_missing_deliveries(state, &event);
             }
+            served.record(state, &event);
             revive_event(state, &event, if route.is_some() { 0 } else { event.next_step }, route);
         }
         (EventAction::RetryWithCurrentRoute, S::Dead { .. } | S::Waiting { .. }) => {

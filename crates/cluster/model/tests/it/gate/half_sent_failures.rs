@@ -9,6 +9,11 @@ use super::*;
 /// A run of the schedule has unpacked its parts, and has failed.
 fn fail_with_parts(state: &mut State, blobs: impl IntoIterator<Item = u128>) -> EventId {
     let id = super::many_receivers::select_part(state, "a", "pay");
+    unpack_and_fail(state, id, blobs);
+    id
+}
+
+fn unpack_and_fail(state: &mut State, id: EventId, blobs: impl IntoIterator<Item = u128>) {
     for (number, blob) in blobs.into_iter().enumerate() {
         let RunChange::HoldResult { mut result, holders } = result(&format!("p{number}"), blob) else { unreachable!() };
         result.file.sha256 = Sha256([blob as u8; 32]);
@@ -16,7 +21,6 @@ fn fail_with_parts(state: &mut State, blobs: impl IntoIterator<Item = u128>) -> 
     }
     change(state, id, RunChange::ReleaseResults { inputs: Inputs::Left });
     fail(state, id);
-    id
 }
 
 fn with_schedule() -> (State, Vec<Step>) {
@@ -114,6 +118,41 @@ fn a_second_failure_step_does_not_take_over_the_delivery() {
     send_at(&mut state, id, FIRST, 0);
     send_at(&mut state, id, FIRST, 1);
     assert_eq!(at_site(&state), [0, 1, 0, 1]);
+}
+
+#[test]
+fn a_payment_that_two_failure_steps_bring_into_one_folder_is_a_repetition() {
+    let renamed = step(ActionKind::Send, r#""site":"site","name":"{name}.new""#);
+    for failure_steps in [[renamed.clone(), send()], [send(), renamed]] {
+        let mut steps = vec![action(ActionKind::Guard), action(ActionKind::Decompress), Step::CHECKSUM];
+        steps.extend(without_guard(send()));
+        let mut state = cluster(steps.clone());
+        let id = payment(&mut state, 1);
+        unpack_and_fail(&mut state, id, [2, 3]);
+        send_file(&mut state, id, 0);
+        ended(&mut state, id, failed());
+
+        apply(&mut state, [route("a", "file.received", [&steps[..FIRST as usize], &failure_steps].concat())]);
+        assert!(resume(&mut state, id, EventAction::RetryWithCurrentRoute));
+        fail(&mut state, id);
+        let mut arrivals = 1;
+        for index in [FIRST, FIRST + 1] {
+            if gate::is_closed(&state, event(&state, id), index, state.clock_ms()) {
+                let ask = RunChange::AskGate { now_ms: state.clock_ms() };
+                super::same_folder::propose_at(&mut state, id, index, ask);
+                ended(&mut state, id, WorkEnd::Returned);
+                let is_held = state.runs.hold(id).is_some();
+                assert!(if is_held { release(&mut state, id, 9) } else { claimed(&mut state, 1, 1) == [id] });
+            }
+            let known = state.runs.deliveries(id, index);
+            for position in (0..2).filter(|position| known.state_of(*position) != DeliveryState::Delivered) {
+                send_at(&mut state, id, index, position);
+                arrivals += 1;
+            }
+        }
+        assert!(arrivals > 2);
+        assert!(report(&state).has_repetitions(), "{failure_steps:?}");
+    }
 }
 
 #[test]

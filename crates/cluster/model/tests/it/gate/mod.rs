@@ -21,12 +21,14 @@
 //! | `reconciliation` | the facts that deliveries leave, and their sum for a period |
 //! | `repetitions` | twins, and the consent that their delivery needs |
 //! | `resubmissions` | rejected files whose route runs again |
+//! | `same_folder` | routes without a guard that an operator replaces after a delivery |
 //! | `schedules` | runs that deliver several files |
 //! | `senders` | files whose sender is gone, is not the run's account, or is unknown |
 //! | `shares`, `shared_uploads` | steps and partners that write into a shared folder |
 //! | `sites` | temporary files, refused files, and two sites for one folder |
 //! | `staging` | payments that one schedule prepares for another |
 //! | `triggers` | files that have arrived without their trigger |
+//! | `unguarded_parts` | the same as `parts`, for archives without a guard |
 //! | `upgrade` | the gate before and after the end of an upgrade |
 
 mod archives;
@@ -49,6 +51,7 @@ mod publications;
 pub(crate) mod reconciliation;
 mod repetitions;
 mod resubmissions;
+mod same_folder;
 mod schedules;
 mod senders;
 mod shared_uploads;
@@ -56,6 +59,7 @@ mod shares;
 mod sites;
 mod staging;
 mod triggers;
+mod unguarded_parts;
 mod upgrade;
 
 use flotilla_model::*;

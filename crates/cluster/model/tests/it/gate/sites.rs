@@ -47,7 +47,7 @@ fn a_refused_file_without_a_guard_is_no_earlier_delivery() {
     }
 }
 
-fn put_site(called: &str, url: &str, user: &str) -> Command {
+pub(super) fn put_site(called: &str, url: &str, user: &str) -> Command {
     let integration = Integration {
         kind: Integration::SITE.to_owned(),
         urls: vec![url.to_owned()],
