@@ -11,7 +11,10 @@ use crate::files::Walk;
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::{EventRecord, FileSubject};
-use crate::routes::{FilePast, Route, ShareOutlook, Step, all_routes_of, passing_steps, rests, wait_for_run};
+use crate::routes::{
+    FilePast, Route, ShareOutlook, Step, all_routes_of, file_and_answer_routes, is_answer_route, passing_steps, rests,
+    wait_for_run,
+};
 use crate::runs::{self, WorkFile};
 use crate::state::State;
 use crate::transfers::{self, MarkChange, Undelivered};
@@ -69,7 +72,9 @@ pub(crate) fn routes_after_staging<'a>(
     path: &FilePath,
     file: TransferId,
 ) -> Vec<&'a Route> {
-    let is_guarded = state.gate.is_guarded(file);
+    // A sender that gets answers needs the same proof as a guard.
+    let is_answered = || file_and_answer_routes(state, account).any(|(_, route)| is_answer_route(&route.steps));
+    let is_guarded = state.gate.is_guarded(file) || is_answered();
     if is_shared(file) || !(is_guarded || all_routes_of(state, account).any(Route::has_guard)) {
         return Vec::new();
     }

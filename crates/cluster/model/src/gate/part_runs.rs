@@ -55,6 +55,10 @@ pub(crate) fn note_passed_parts(state: &mut State, event: &EventRecord, files: &
         passed.entry(file.transfer).or_default().insert(file.blob, (account, file.path));
     }
     for (file, names) in passed {
+        // The deliveries of a guarded file tell its parts apart by themselves.
+        if names.len() > 1 && !state.gate.is_guarded(file) {
+            crate::reconciliation::note_split_file(state, file);
+        }
         state.gate.change_standing(file, |row| {
             row.is_split |= names.len() > 1;
             row.parts.extend(names.keys().map(|blob| (*blob, PartFate::Awaited)));

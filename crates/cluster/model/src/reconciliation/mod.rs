@@ -75,7 +75,9 @@ pub(crate) use hold_mails::note_hold_mail;
 pub use hold_mails::recorded_hold_mails;
 pub(crate) use late_receipts::{LATE_REFUSAL, has_made_up_for_refusals, late_refusals, note_late_receipt};
 pub use part_progress::PartProgress;
-pub(crate) use plans::{note_final_name, note_new_row, note_own_plan, note_plan, note_restart, note_split};
+pub(crate) use plans::{
+    note_final_name, note_new_row, note_own_plan, note_plan, note_restart, note_split, note_split_file,
+};
 pub use questions::may_ask_again;
 pub use reconciler::{EXCEPTIONS_MAX, Reconciler, Reconciliation, ReconciliationScope};
 pub(crate) use recording::{Authorship, note_late_row, with_author};

@@ -230,8 +230,15 @@ pub(crate) fn note_restart(state: &mut State, event: &EventRecord) {
 
 /// `files` are those that a step has left to the run.
 pub(crate) fn note_split(state: &mut State, event: &EventRecord, files: &[WorkFile]) {
-    if let Some(own) = event.file().filter(|_| files.len() > 1 && is_recording(state)) {
-        record(state, vec![(vec![own.transfer], FactKind::Split)]);
+    if let Some(own) = event.file().filter(|_| files.len() > 1) {
+        note_split_file(state, own.transfer);
+    }
+}
+
+/// Records that later runs may take the file in several parts.
+pub(crate) fn note_split_file(state: &mut State, file: TransferId) {
+    if is_recording(state) {
+        record(state, vec![(vec![file], FactKind::Split)]);
     }
 }
 

@@ -13,11 +13,12 @@ impl ReceiverCopy<'_> {
         !self.is_certain && self.work.is_some() && self.handover.id == id
     }
 
-    /// Whether a release has let another step bring this copy of a failure step into the same folder again. A `move` changes its source.
-    fn is_repeated_after_hold(&self, other: &Handover) -> bool {
+    /// Whether a further failure step, or a released step, brings this copy of a failure step into the same folder again. A `move`
+    /// changes its source.
+    fn is_repeated_in_folder(&self, other: &Handover) -> bool {
         let folder_of = |one: &Handover| one.name.as_ref().map(|name| name.folders().last().map(str::to_owned));
         let is_same_contents = self.handover.sha256 == other.sha256 && folder_of(self.handover) == folder_of(other);
-        self.precedes_hold
+        (self.precedes_hold || other.is_fallback)
             && self.handover.is_fallback
             && self.work != Some((other.run, other.id.step))
             && is_same_contents
@@ -117,7 +118,7 @@ impl<'a> FileLedger<'a> {
             let is_of_run = copy.work.is_some_and(|(run, _)| run == handover.run);
             let is_other_branch =
                 copy.handover.is_fallback != handover.is_fallback && copy.handover.source == handover.source;
-            (!is_of_run || is_other_branch || copy.has_place_of(handover) || copy.is_repeated_after_hold(handover))
+            (!is_of_run || is_other_branch || copy.has_place_of(handover) || copy.is_repeated_in_folder(handover))
                 && copy.handover.destination == handover.destination
                 && (!needs_same_source || copy.handover.source == handover.source || is_same_part(copy.handover))
         };

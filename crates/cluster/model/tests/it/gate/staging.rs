@@ -450,3 +450,23 @@ fn a_payment_does_not_read_as_processed_while_its_schedule_sends_it() {
     assert!(deliver(&mut state, id));
     assert!(!upload(&state).awaits_run());
 }
+
+#[test]
+fn a_file_without_a_guard_is_answered_when_the_last_schedule_has_sent_it() {
+    let mut state = cluster(Vec::new());
+    let paying = [action(ActionKind::Schedule), step(ActionKind::Select, r#""folder":"out""#), send()];
+    let preparing = schedule("in", vec![moving()]);
+    apply(&mut state, [preparing, route("a", "file.scheduled.pay", paying.to_vec()), answer_route("a")]);
+    apply(&mut state, [stored("a", "in/x", 1, 1)]);
+    let id = run_with(&mut state, "in/x");
+    super::same_folder::propose_at(&mut state, id, 2, place(&["out/x"], true));
+    ended(&mut state, id, WorkEnd::Done);
+    assert_eq!(answered(&mut state), []);
+    assert!(report(&state).has_open());
+
+    apply(&mut state, [route("a", "file.scheduled.s", paying.to_vec())]);
+    let id = run_with(&mut state, "out/x");
+    assert!(deliver(&mut state, id));
+    assert_eq!(answered(&mut state), [Accepted]);
+    assert!(!report(&state).has_open());
+}

@@ -24,7 +24,8 @@ fn unpacked(by_schedule: bool) -> State {
 
 fn unpacked_before(by_schedule: bool, later_steps: &[Step]) -> State {
     let mut state = cluster(Vec::new());
-    let unpacking = [&[action(ActionKind::Decompress)], later_steps].concat();
+    let into_out = step(ActionKind::Decompress, r#""folder":"out","deletes_original":true"#);
+    let unpacking = [&[into_out], later_steps].concat();
     let paying = vec![action(ActionKind::Schedule), step(ActionKind::Select, r#""folder":"out""#), send()];
     let first = if by_schedule { schedule("in", unpacking) } else { route("a", "file.received", unpacking) };
     apply(&mut state, [first, route("a", "file.scheduled.pay", paying), answer_route("a")]);
@@ -73,7 +74,8 @@ fn an_archive_reads_as_skipped_if_a_part_misses_its_schedule() {
 
             let paid = [first, second].iter().filter(|end| **end == End::Paid).count();
             let outcome = answered(&mut state).pop();
-            assert_eq!(outcome, Some([Rejected, Failed, Accepted][paid]), "{case}");
+            let unpaid = if [first, second].contains(&End::SetAside) { Failed } else { Rejected };
+            assert_eq!(outcome, Some([unpaid, Failed, Accepted][paid]), "{case}");
             assert_eq!(is_skipped(&state), paid < 2, "{case}");
             let day = report(&state);
             let losses = day.exceptions.iter().filter(|one| one.kind == ExceptionKind::Deleted).count();
