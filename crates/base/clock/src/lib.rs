@@ -13,7 +13,7 @@ mod steps;
 mod timestamps;
 
 use std::sync::LazyLock;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 pub use steps::since_step;
@@ -54,7 +54,8 @@ fn micros(duration: Duration) -> u64 {
 }
 
 static CLUSTER: LazyLock<Clock> = LazyLock::new(Clock::new);
-static IS_IN_DOUBT: AtomicBool = AtomicBool::new(false);
+/// The microseconds from the start of [`CLUSTER`] to the beginning of the present doubt; 0 without one.
+static DOUBT_BEGAN_US: AtomicU64 = AtomicU64::new(0);
 
 /// The cluster time in milliseconds since the Unix epoch. Falls back to this machine's time until the node has compared clocks, and in
 /// processes that are not nodes.
@@ -76,12 +77,21 @@ pub fn set_now_ms(now_ms: u64) {
 
 /// Whether the last comparison has found that the cluster time may be wrong. Read this before the time.
 pub fn is_in_doubt() -> bool {
-    IS_IN_DOUBT.load(Ordering::Acquire)
+    DOUBT_BEGAN_US.load(Ordering::Acquire) > 0
+}
+
+/// How long [`is_in_doubt`] has been true.
+pub fn age_of_doubt() -> Option<Duration> {
+    let began_us = DOUBT_BEGAN_US.load(Ordering::Acquire);
+    (began_us > 0).then(|| CLUSTER.started.elapsed().saturating_sub(Duration::from_micros(began_us)))
 }
 
 /// Sets the result of [`is_in_doubt`]. Call this after [`set_now_ms`].
 pub fn set_in_doubt(is_in_doubt: bool) {
-    IS_IN_DOUBT.store(is_in_doubt, Ordering::Release);
+    if is_in_doubt != self::is_in_doubt() {
+        let began_us = if is_in_doubt { micros(CLUSTER.started.elapsed()).max(1) } else { 0 };
+        DOUBT_BEGAN_US.store(began_us, Ordering::Release);
+    }
 }
 
 /// This machine's time, if the cluster time is uncertain and earlier, as after an outage. One-time codes and identity providers follow
