@@ -46,7 +46,7 @@ pub struct MonthlyReport {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ReportNote {
     /// `month-not-over`, `records-begin-later`, `records-dropped`, `deadlines-dropped`, `deadlines-uncertain`, `restored`,
-    /// `new-accounts`, `current-members`, `own-accounts` or `transfers-expired`.
+    /// `clock-corrected`, `new-accounts`, `current-members`, `own-accounts` or `transfers-expired`.
     pub code: String,
     pub text: String,
     /// Whether the note makes the report incomplete.

@@ -78,12 +78,16 @@ pub const CLOCK_DOUBT: &str = "Cluster.clockDoubt";
 pub const CLOCK_ADVANCE: &str = "Cluster.clockAdvance";
 /// The latest correction that has set the log's time back, until one sets it forward. Not in the catalogue.
 pub const CLOCK_SETBACK: &str = "Cluster.clockSetback";
+/// The corrections forward across the end of a month. Not in the catalogue.
+pub const MISDATED_PERIODS: &str = "Cluster.misdatedPeriods";
 /// The latest doubt about the time in which expected files may have been miscounted. Not in the catalogue.
 pub const UNCERTAIN_DEADLINES: &str = "Cluster.uncertainDeadlines";
 /// Exists while the cluster is [isolated](crate::Isolated). Not in the catalogue.
 pub const ISOLATED: &str = "Cluster.isolated";
 /// The lost periods that have ended after their recovery. Not in the catalogue.
 pub const LATE_GAP_ENDS: &str = "Cluster.lateGapEnds";
+/// The lost periods that had dates from a clock that was ahead. Not in the catalogue.
+pub const CORRECTED_GAPS: &str = "Cluster.correctedGaps";
 /// The members of the cluster of which this one was made as an isolated copy. Not in the catalogue.
 pub const ORIGINAL_MEMBERS: &str = "Cluster.originalMembers";
 /// The term in which the recovery was postponed after a start from copied disks, because the upgrade was not finished. Not in the catalogue.

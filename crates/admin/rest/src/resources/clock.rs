@@ -1,5 +1,7 @@
 //! `cluster/clock`: compares the cluster's time with the nodes' clocks, and sets it to theirs.
 
+use std::time::Duration;
+
 use actix_web::web;
 use flotilla_api::{ClockConfirmation, ClockView, from_ms, to_ms};
 use flotilla_model::Command;
@@ -12,6 +14,8 @@ use crate::server::{Administer, Body, Read};
 
 /// Leaves a person the time to check the clocks and answer a question.
 const CONFIRMED_WITHIN_MS: u64 = 600_000;
+/// The nodes compare their clocks only from time to time, and somebody may just have corrected them.
+const FRESH_READINGS_AFTER: Duration = Duration::from_millis(1500);
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Cluster);
@@ -36,6 +40,9 @@ async fn confirm(
     Body(request): Body<ClockConfirmation>,
 ) -> Result<web::Json<ClockView>, ApiError> {
     admin.fresh_view().await?;
+    if current(&admin)?.correction().is_some() {
+        tokio::time::sleep(FRESH_READINGS_AFTER).await;
+    }
     let view = current(&admin)?;
     let clocks = view.time_of_clocks().ok_or_else(|| {
         ApiError::new(Code::WrongState, "no majority of the nodes' clocks agrees on the time")

@@ -249,7 +249,10 @@ fn describe(state: &State, row: &DeadlineRow<'_>) -> DeadlineView {
         && row.shown.is_some_and(|shown| !matches!(shown.state, DeadlineState::Met | DeadlineState::Late));
     let counted = row.shown.iter().flat_map(|shown| &shown.files).filter_map(|file| file.transfer);
     let of_holds = super::holds::remark_on_deadline(state, awaits_delivery.then_some(row.account), counted);
-    let has_ended = next.is_none() && row.watch.is_some_and(|watch| watch.versions.0 == row.expectation.version);
+    // A watch that catches up after an outage lacks its next deadline for a moment.
+    let has_ended = next.is_none()
+        && flotilla_routes::next_deadlines(state, &row.expectation.rule, state.clock_ms(), 1)
+            .is_ok_and(|all| all.is_empty());
     let problem = flotilla_routes::expectation_problem(state, row.expectation)
         .or(of_mail)
         .or(of_holds)

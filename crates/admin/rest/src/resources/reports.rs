@@ -66,6 +66,7 @@ fn build(state: &State, scope: &Scope, query: MonthlyReportQuery, now_ms: u64) -
         .map(|row| describe(state, row, month, held.get(&row.name).copied().unwrap_or_default(), runs_of(row)))
         .collect();
     let mut notes = gaps(state, month, now_ms);
+    notes.extend(misdated_files(state, month));
     let is_complete = notes.is_empty();
     notes.extend(remarks(&query, scope, &items));
     notes.extend(uncertain_deadlines(state, month, &items));
@@ -202,6 +203,13 @@ fn gaps(state: &State, month: Month, now_ms: u64) -> Vec<ReportNote> {
         }
     }
     notes
+}
+
+fn misdated_files(state: &State, month: Month) -> Option<ReportNote> {
+    let (first, last) = state.misdated_months().into_iter().find(|(first, last)| (*first..=*last).contains(&month))?;
+    let text =
+        format!("The cluster's time was set forward from {first} to {last}, so later files may count for {first}.");
+    Some(ReportNote { code: "clock-corrected".to_owned(), text, is_gap: true })
 }
 
 /// A deadline can be open long before its date, and take late files after it, so the doubts of the neighbouring months count too.

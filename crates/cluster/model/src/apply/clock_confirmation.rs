@@ -37,6 +37,7 @@ impl State {
         let outcome = approvals::gated(&mut next, by, &operation, now_ms)?;
         if !matches!(outcome, Outcome::AwaitsApproval { .. }) {
             if let Command::Tick { now_ms } = change {
+                next.accept_former_time(*now_ms);
                 next.end_clock_doubt(*now_ms);
             }
             next.dispatch(change)?;

@@ -15,7 +15,10 @@ use crate::formats::Feature;
 use crate::limits::{CLOCK_TOLERANCE_MS, REST_MS};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
-use crate::{parameter_names, parameters};
+use crate::{Month, parameter_names, parameters};
+
+/// Beyond this number, the two oldest periods become one.
+const MISDATED_PERIODS_MAX: usize = 8;
 
 /// A correction forward. It is kept for the dates in cookies, which cannot move with the rows.
 #[derive(Serialize, Deserialize)]
@@ -104,6 +107,49 @@ impl State {
             && row.value.parse().is_ok_and(was_wrong)
     }
 
+    /// Lets a person undo a correction back at once, although commands with that time count as outdated.
+    pub(super) fn accept_former_time(&mut self, now_ms: u64) {
+        if self.predates_correction(now_ms) {
+            let clock_ms = self.header.clock_ms;
+            parameters::set_without_history(
+                self,
+                parameter_names::CLOCK_CORRECTION,
+                "0".to_owned(),
+                "cluster",
+                clock_ms,
+            );
+        }
+    }
+
+    /// The first and last month of each correction forward that has left the files of one month in the totals of another.
+    pub fn misdated_months(&self) -> Vec<(Month, Month)> {
+        let months = |(from_ms, to_ms)| (Month::containing(from_ms), Month::containing(to_ms));
+        self.misdated_periods_ms().into_iter().map(months).collect()
+    }
+
+    fn misdated_periods_ms(&self) -> Vec<(u64, u64)> {
+        let row = self.parameters.effective(parameter_names::MISDATED_PERIODS, None);
+        row.and_then(|row| serde_json::from_str(&row.value).ok()).unwrap_or_default()
+    }
+
+    /// Call this before the rows from after `after_ms` move forward. Monthly totals cannot move with them.
+    fn note_misdated_period(&mut self, after_ms: u64, to_ms: u64) {
+        let from_ms = self.header.clock_ms;
+        let has_files = self.transfers.values().rev().any(|row| row.touched_ms() > after_ms);
+        if Month::containing(from_ms) == Month::containing(to_ms) || !has_files {
+            return;
+        }
+        let mut periods = self.misdated_periods_ms();
+        periods.push((from_ms, to_ms));
+        if periods.len() > MISDATED_PERIODS_MAX {
+            let oldest = periods.remove(0);
+            periods[0] = (oldest.0.min(periods[0].0), oldest.1.max(periods[0].1));
+        }
+        // Encoding cannot fail: the row has only numbers.
+        let value = serde_json::to_string(&periods).unwrap_or_default();
+        parameters::set_without_history(self, parameter_names::MISDATED_PERIODS, value, "cluster", from_ms);
+    }
+
     pub(super) fn set_clock_back(&mut self, now_ms: u64, by_ms: u64) -> Result<Outcome, Rejection> {
         let from_ms = self.header.clock_ms;
         // A repetition finds the time more than the tolerance away from `now_ms`.
@@ -133,6 +179,10 @@ impl State {
         let correction = advance.correction();
         let with_margin = Correction::after(from_ms, to_ms, period.certain_until_ms());
         let for_guards = Correction::after(from_ms, to_ms, self.guards_floor_ms(period));
+        self.note_misdated_period(period.after_ms, to_ms);
+        if let Some(floor_ms) = self.undone_setback_ms(to_ms) {
+            crate::recovery::undo_gap_correction(self, floor_ms, to_ms - from_ms);
+        }
         self.parameters.unset_without_history(parameter_names::CLOCK_SETBACK);
         self.queue.prolong_keys(to_ms - from_ms, period.after_ms);
         files::prolong_expiries(self, correction, with_margin, period.after_event);

@@ -119,7 +119,8 @@ pub(crate) fn redate_guards_doubt(state: &mut State, by: Correction) {
     if by.covers(doubt.continued_ms) {
         by.redate(&mut doubt.continued_ms);
         if !by.is_forward() {
-            by.redate(&mut doubt.left_ms);
+            // A state with a wrong date may be from any moment since the clocks went wrong.
+            doubt.left_ms = doubt.left_ms.min(*by.true_dates().start());
         }
     } else if by.is_forward()
         && by.true_dates().start().saturating_sub(doubt.continued_ms) <= EARLY_CORRECTION_MS
@@ -136,7 +137,10 @@ pub(crate) fn redate_guards_doubt(state: &mut State, by: Correction) {
 ///
 /// Any other early correction may as well end an outage, so it only widens the period in which records may be missing.
 pub(crate) fn measure_lost_period(state: &mut State, by: Correction) {
-    let Some(period) = lost_period(state).filter(|_| by.is_forward()) else { return };
+    if !by.is_forward() {
+        return super::restore_point::correct_latest_gap(state, by);
+    }
+    let Some(period) = lost_period(state) else { return };
     // A promotion is always dated after its state.
     let is_empty = period.continued_ms <= period.left_ms.saturating_add(1);
     let since_ms = by.true_dates().start().abs_diff(period.continued_ms);

@@ -86,6 +86,7 @@ pub(crate) use repeated_uploads::{
 };
 pub use report::{Consequence, Effect, RecoveryReport, Way, latest_report};
 pub use restore_point::restore_gaps_ms;
+pub(crate) use restore_point::undo_gap_correction;
 pub use restored::NewHome;
 pub use routine::{Waivers, exchanges_files, report_after_late_files, withdraw_waivers};
 

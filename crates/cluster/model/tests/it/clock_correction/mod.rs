@@ -255,6 +255,16 @@ fn the_doubt_of_guards_moves_back_after_a_restore_by_a_wrong_clock() {
 }
 
 #[test]
+fn the_gap_after_a_backup_with_a_wrong_date_begins_at_the_last_true_date() {
+    let mut state = ahead(Vec::new());
+    state.settle(&NewHome { now_ms: RIGHT_MS, ..crate::restored::home(false) }).unwrap();
+    apply(&mut state, [SET_BACK]);
+    assert_eq!(recovery::restore_gaps_ms(&state), [(CREATED_MS, RIGHT_MS)]);
+    let stored = &state.parameters.effective("Cluster.correctedGaps", None).unwrap().value;
+    assert_eq!(*stored, format!(r#"{{"0":[{CREATED_MS},{RIGHT_MS}]}}"#));
+}
+
+#[test]
 fn a_further_login_stays_younger_than_earlier_records_whose_dates_merge() {
     let mut state = ahead(vec![Step::CHECKSUM]);
     for (hours, blob) in [(1, 51), (20, 52)] {
@@ -390,4 +400,23 @@ fn undoing_a_correction_back_keeps_the_memory_of_guards_and_prolongs_no_access()
     assert!(judged(&mut state, "a", "again", 7, by_contents()).contains("as pay"));
     assert!(access_ends(&state));
     assert!(!expectations::uncertain_periods_ms(&state).is_empty());
+}
+
+#[test]
+fn a_correction_back_can_be_undone_at_once_and_leaves_its_months_marked() {
+    let mut state = ahead(Vec::new());
+    apply(&mut state, [stored_at("a", "late", 7, WRONG_MS), SET_BACK, DOUBT]);
+    apply(&mut state, [Command::Tick { now_ms: WRONG_MS }]);
+    assert!(state.clock_ms() < WRONG_MS && state.misdated_months().is_empty(), "an outdated tick");
+
+    let now_ms = WRONG_MS + 2 * DAY_MS;
+    let mut next_month = state.clone();
+    apply(&mut state, [confirmation()]);
+    assert_eq!((state.clock_ms(), state.clock_doubt()), (WRONG_MS, None));
+
+    let from_ms = next_month.clock_ms();
+    apply(&mut next_month, [attributed("password", &Command::Tick { now_ms })]);
+    assert_eq!(next_month.misdated_months(), [(Month::containing(RIGHT_MS), Month::containing(now_ms))]);
+    let stored = &next_month.parameters.effective("Cluster.misdatedPeriods", None).unwrap().value;
+    assert_eq!(*stored, format!("[[{from_ms},{now_ms}]]"));
 }
