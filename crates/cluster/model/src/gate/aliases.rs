@@ -4,8 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use super::copies::{DeliveryKey, DeliveryRecord};
 use super::objection::Objection;
 use super::passage::{Passage, Recipient};
+use super::portion::Portion;
 use super::ruling::Judge;
 use crate::formats::Feature;
 use crate::ids::TransferId;
@@ -117,9 +119,47 @@ impl Passage<'_> {
         self.folders_at(one).is_disjoint(&self.folders_at(other))
     }
 
+    /// The records of the guarded file and its twins at other sites for the recipient's folder, each with the copies that count.
+    fn copies_at_aliases(&self, file: TransferId, recipient: &Recipient) -> Vec<(&DeliveryKey, u32)> {
+        let Self { state, run, .. } = *self;
+        if self.terms.is_none() || !state.formats().has(Feature::BalancedDays) {
+            return Vec::new();
+        }
+        let mut copies = Vec::new();
+        for other in state.gate.twins_of(file).into_iter().chain([file]) {
+            let records: Vec<_> = state.gate.records_of(other).collect();
+            for at_site in records.chunk_by(|(one, _), (next, _)| one.recipient == next.recipient) {
+                let site = &at_site[0].0.recipient;
+                if !are_aliases(state, site, recipient) {
+                    continue;
+                }
+                let is_intended = other == file && self.separates(site, recipient);
+                let times =
+                    |record: &DeliveryRecord| if is_intended { record.times_before(run.id) } else { record.times };
+                copies.extend(at_site.iter().map(|(key, record)| (*key, times(record))));
+            }
+        }
+        copies.retain(|(_, times)| *times > 0);
+        copies
+    }
+
+    /// The guarded file, or the twin, that another site has brought the recipient's folder before the run's file at `position`.
+    pub(super) fn copy_at_alias(&self, position: u32, file: TransferId, recipient: &Recipient) -> Option<TransferId> {
+        let is_repeated = |key: &&DeliveryKey| {
+            if key.file != file {
+                return !self.state.gate.are_lookalikes(file, key.file);
+            }
+            self.keys_at(position, file, recipient)
+                .iter()
+                .any(|own| Portion::have_overlap([&own.portion, &key.portion]))
+        };
+        self.copies_at_aliases(file, recipient).into_iter().map(|(key, _)| key).find(is_repeated).map(|key| key.file)
+    }
+
     fn folders_at(&self, site: &Recipient) -> BTreeSet<String> {
         let mut folders = BTreeSet::new();
-        for (destination, step) in self.run.route.steps.iter().flat_map(Step::destinations) {
+        // A correction may have given this delivery a step that the run's route lacks.
+        for (destination, step) in self.run.route.steps.iter().chain([self.step]).flat_map(Step::destinations) {
             if let Step::Action { kind: ActionKind::Send, settings } = &step
                 && Recipient::from(destination.for_partner(self.state, &self.run.account)) == *site
             {
@@ -135,19 +175,15 @@ impl Judge<'_> {
     /// The objection names the other site, so that a release which has shown that copy covers it.
     pub(super) fn examine_aliases(&mut self, position: u32, file: TransferId, recipient: &Recipient) {
         let passage = self.passage;
-        let Passage { state, event, run, .. } = *passage;
+        let Passage { state, event, .. } = *passage;
         if passage.terms.is_none() || !state.formats().has(Feature::BalancedDays) {
             return;
         }
         let mut counts: BTreeMap<&Recipient, u32> = BTreeMap::new();
+        for (key, times) in passage.copies_at_aliases(file, recipient) {
+            *counts.entry(&key.recipient).or_default() += times;
+        }
         for other in state.gate.twins_of(file).into_iter().chain([file]) {
-            for (key, record) in state.gate.records_of(other) {
-                if are_aliases(state, &key.recipient, recipient) {
-                    let is_intended = other == file && passage.separates(&key.recipient, recipient);
-                    let times = if is_intended { record.times_before(run.id) } else { record.times };
-                    *counts.entry(&key.recipient).or_default() += times;
-                }
-            }
             for (key, flight) in state.gate.flights_of_file(other).filter(|(key, _)| key.event != event.id) {
                 if let Some(first) = flight.records.first()
                     && are_aliases(state, &first.recipient, recipient)
@@ -157,7 +193,7 @@ impl Judge<'_> {
                 }
             }
         }
-        for (alias, count) in counts.into_iter().filter(|(_, count)| *count > 0) {
+        for (alias, count) in counts {
             self.add_objection(position, file, Objection::Copies { recipient: alias.clone(), count });
         }
     }

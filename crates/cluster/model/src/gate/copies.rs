@@ -12,12 +12,13 @@ use super::objection::Objection;
 use super::part_copies::digest_of_portions;
 use super::passage::{Passage, Recipient, part_of};
 use super::portion::Portion;
+use super::same_folder::repeats_in_folder;
 use super::target_folder::TargetFolder;
 use crate::ids::{EventId, TransferId};
 use crate::named::is_default;
 use crate::names::FilePath;
 use crate::queue::{EventEnd, EventRecord};
-use crate::reconciliation::Addressee;
+use crate::reconciliation::{Addressee, recorded_deliveries};
 use crate::routes::{passing_steps, wait_for_run};
 use crate::runs::{DeliveryState, SendFollowUp};
 use crate::state::State;
@@ -316,6 +317,7 @@ pub(crate) fn delivered_twin(
     state: &State,
     event: &EventRecord,
     step: u32,
+    position: u32,
     file: TransferId,
     destination: &Addressee,
 ) -> Option<TransferId> {
@@ -329,8 +331,19 @@ pub(crate) fn delivered_twin(
         !state.gate.are_lookalikes(file, *twin)
             && state.gate.records_at(*twin, &recipient).any(|record| *twin < file || !is_simultaneous(record))
     });
-    twin.or_else(|| super::shares::copy_by_other_way(state, event, file, &recipient))
-        .or_else(|| super::same_folder::repeats_at_alias(state, event, step, file, &recipient).then_some(file))
+    let has_arrived = |site: &crate::Destination| {
+        let site = Addressee::from(site.clone());
+        state.transfer(file).is_none_or(|row| recorded_deliveries(row).iter().any(|one| one.destination == site))
+    };
+    let at_alias = || {
+        let mut records =
+            state.gate.twins_of(file).into_iter().chain([file]).flat_map(|one| state.gate.records_of(one));
+        let is_elsewhere = state.gate.is_guarded(file) && records.any(|(key, _)| key.recipient != recipient);
+        is_elsewhere.then(|| Passage::of(state, event, step)?.copy_at_alias(position, file, &recipient))?
+    };
+    twin.or_else(at_alias)
+        .or_else(|| super::shares::copy_by_other_way(state, event, file, &recipient))
+        .or_else(|| repeats_in_folder(state, event, step, file, &recipient, has_arrived).then_some(file))
 }
 
 /// Whether the run delivers its files for good. A webhook or a copy may only announce a file that a schedule is going to send.

@@ -43,7 +43,7 @@ pub(crate) fn awaits_owner(state: &State, account: &AccountName, path: &FilePath
     }
     let mut guarded = all_routes_of(state, &at.owner).filter(|route| route.has_guard());
     guarded.any(|route| !rests(state, &at.owner, route) && route.selects_for_guard(&path, false))
-        || awaits_staging(state, &at.owner, &path, file)
+        || !chains_after(state, &at.owner, &path, file, false).is_empty()
 }
 
 /// Whether a `copy` of the account's routes names the other account.
@@ -72,24 +72,44 @@ pub(crate) fn routes_after_staging<'a>(
     path: &FilePath,
     file: TransferId,
 ) -> Vec<&'a Route> {
-    // A sender that gets answers needs the same proof as a guard.
     let is_answered = || file_and_answer_routes(state, account).any(|(_, route)| is_answer_route(&route.steps));
-    let is_guarded = state.gate.is_guarded(file) || is_answered();
-    if is_shared(file) || !(is_guarded || all_routes_of(state, account).any(Route::has_guard)) {
+    let follows_all = state.parameters.asks_when_in_doubt() || is_answered();
+    chains_after(state, account, path, file, follows_all)
+}
+
+/// Unless it `follows_all`, only a chain with a guard counts for a file that has passed none.
+fn chains_after<'a>(
+    state: &'a State,
+    account: &'a AccountName,
+    path: &FilePath,
+    file: TransferId,
+    follows_all: bool,
+) -> Vec<&'a Route> {
+    let mut steps = all_routes_of(state, account).flat_map(|route| &route.steps);
+    if is_shared(file) || !steps.any(|step| step.kind() == "select") {
         return Vec::new();
     }
+    let is_guarded = state.gate.is_guarded(file);
+    let has_guard = is_guarded || all_routes_of(state, account).any(Route::has_guard);
+    if !has_guard && !follows_all {
+        return Vec::new();
+    }
+
     // A member's file has yet to leave the shared folder's owner.
     let is_own = || state.gate.standings.get(&file).is_some_and(|row| row.sender.as_ref() == Some(account));
     let is_in_own_share = super::has_entered_share(state, file) && is_own();
-    let has_left = (is_in_own_share || has_gone_beyond_shares(state, file)) && !super::has_waiting_part(state, file);
+    let is_delivered =
+        if has_guard { has_gone_beyond_shares(state, file) } else { super::parts::has_left_account(state, file) };
+    let has_left = (is_in_own_share || is_delivered) && !super::has_waiting_part(state, file);
     let is_finished = has_left
         && (has_final_delivery(state, account, file)
+            || !(has_guard || state.parameters.asks_when_in_doubt())
             || (is_in_own_share && state.share_around(account, path).is_some()));
     if is_finished {
         return Vec::new();
     }
 
-    let past = FilePast { is_guarded, has_left };
+    let past = FilePast { is_guarded: is_guarded || follows_all, has_left };
     let routes = all_routes_of(state, account).filter(|route| !rests(state, account, route));
     let mut found: Vec<_> = routes.flat_map(|route| route.prepares_for(state, account, path, past)).collect();
     if !found.is_empty() && state.owner_of(account, path.as_str()) != *account {

@@ -13,6 +13,7 @@
 //! | `refusals` | failed sends of files without a guard |
 //! | `fallbacks` | the steps after `on-failure` |
 //! | `same_folder`, `target_folder`, `served_folders` | steps that lead to a folder which has the file, also without a guard |
+//! | `repeated_sends` | two steps of one route for the same path |
 //! | `archives` | duplicates among unpacked files, and the members of a rejected archive |
 //! | `share_entries` | steps that deliver by writing into a shared folder |
 //! | `sender_entries` | moves and copies into a shared folder by the sender itself |
@@ -72,6 +73,7 @@ mod portion;
 mod recent_fetches;
 mod refusals;
 mod repeated_results;
+mod repeated_sends;
 mod ruling;
 mod same_folder;
 mod sender_entries;

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::later_runs::awaits_owner;
 use super::parts::{
-    Fates, PartFate, hands_files_over, is_awaited_by_owner, is_taken_in_parts, is_unguarded_part, settle_parts,
-    update_mark,
+    Fates, PartFate, hands_files_over, is_awaited_by_owner, is_taken_in_parts, is_unguarded_part, note_division,
+    settle_parts, update_mark,
 };
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
@@ -55,12 +55,10 @@ pub(crate) fn note_passed_parts(state: &mut State, event: &EventRecord, files: &
         passed.entry(file.transfer).or_default().insert(file.blob, (account, file.path));
     }
     for (file, names) in passed {
-        // The deliveries of a guarded file tell its parts apart by themselves.
-        if names.len() > 1 && !state.gate.is_guarded(file) {
-            crate::reconciliation::note_split_file(state, file);
+        if names.len() > 1 {
+            note_division(state, file);
         }
         state.gate.change_standing(file, |row| {
-            row.is_split |= names.len() > 1;
             row.parts.extend(names.keys().map(|blob| (*blob, PartFate::Awaited)));
             row.awaited_names.extend(names);
         });

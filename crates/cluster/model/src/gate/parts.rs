@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::Gate;
-use super::later_runs::{awaits_owner, has_gone_beyond_shares, is_awaited_at};
+use super::later_runs::{awaits_owner, awaits_staging, has_gone_beyond_shares, is_awaited_at};
 use crate::files::FileRecord;
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
@@ -86,14 +86,17 @@ pub(super) fn has_parts(state: &State, file: TransferId) -> bool {
 
 /// Whether this is one of several parts without a guard that a later run is going to deliver, or to take to their first guard.
 pub(super) fn is_unguarded_part(state: &State, WorkFile { account, file }: &WorkFile) -> bool {
-    let awaits_schedule =
-        || state.formats().has(Feature::BalancedDays) && wait_for_run(state, account, &file.path).is_some();
+    let awaits_schedule = || {
+        (wait_for_run(state, account, &file.path).is_some()
+            || awaits_staging(state, account, &file.path, file.transfer))
+            && state.formats().has(Feature::BalancedDays)
+    };
     state.gate.standings.get(&file.transfer).is_some_and(|row| !row.is_guarded && row.has_parts)
         && (awaits_schedule() || awaits_owner(state, account, &file.path, file.transfer))
 }
 
-/// Whether a part has been delivered. The records of a file without a guard end with their run.
-fn has_sent_part(state: &State, file: TransferId) -> bool {
+/// Whether the file, or a part of it, has been delivered. The records of a file without a guard end with their run.
+pub(super) fn has_left_account(state: &State, file: TransferId) -> bool {
     has_gone_beyond_shares(state, file) || (!state.gate.is_guarded(file) && reconciliation::has_delivery(state, file))
 }
 
@@ -133,7 +136,7 @@ pub(super) fn is_in_run(state: &State, account: &AccountName, contents: BlobId) 
 fn has_part_on_its_way(state: &State, owner: &AccountName, file: TransferId) -> bool {
     let is_selected = |blob: BlobId| state.gate.fate_of(file, blob) == Some(PartFate::Selected);
     state.gate.parts_of(file).any(|(_, fate)| fate == PartFate::Selected)
-        && (!has_sent_part(state, file) || runs::contents_selected_by_others(state, owner).any(is_selected))
+        && (!has_left_account(state, file) || runs::contents_selected_by_others(state, owner).any(is_selected))
 }
 
 fn has_unsettled_part(state: &State, file: TransferId) -> bool {
@@ -188,6 +191,14 @@ pub(super) fn settle_parts(state: &mut State, owner: &AccountName, file: Transfe
     outcomes::note_download_by_owner(state, owner, file);
     if state.transfer(file).is_some_and(|row| row.mark() == Some(&Undelivered::Gone)) {
         transfers::change_mark(state, file, MarkChange::Replace { from: Some(Undelivered::Gone), to: None });
+    }
+}
+
+/// Records that a schedule has left several parts to later runs. The deliveries of a guarded file tell its parts apart by themselves.
+pub(super) fn note_division(state: &mut State, file: TransferId) {
+    state.gate.change_standing(file, |row| row.is_split = true);
+    if !state.gate.is_guarded(file) {
+        reconciliation::note_split_file(state, file);
     }
 }
 
@@ -299,7 +310,7 @@ fn is_decided_by_fate(state: &State, file: &FileRecord) -> bool {
                 state.transfer(id).and_then(|row| row.event).is_some_and(|run| state.queue.events().contains(&run));
             is_taken_in_parts(state, id) && !is_running && file.fetched_ms.is_none()
         }
-        Some(PartFate::Selected) => has_sent_part(state, id),
+        Some(PartFate::Selected) => has_left_account(state, id),
         Some(_) => true,
     }
 }

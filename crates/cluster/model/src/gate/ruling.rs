@@ -43,6 +43,7 @@ impl Ruling {
             examined_aliases: BTreeSet::new(),
             examined_ways: BTreeSet::new(),
             examined_folders: BTreeSet::new(),
+            examined_sends: BTreeSet::new(),
             searched_places: BTreeSet::new(),
         };
         departures.iter().for_each(|departure| judge.examine(departure));
@@ -73,6 +74,7 @@ pub(super) struct Judge<'a> {
     examined_aliases: BTreeSet<TransferId>,
     examined_ways: BTreeSet<(TransferId, Recipient)>,
     pub(super) examined_folders: BTreeSet<(TransferId, Recipient)>,
+    pub(super) examined_sends: BTreeSet<TransferId>,
 }
 
 impl Judge<'_> {
@@ -122,8 +124,11 @@ impl Judge<'_> {
             if let Some(period) = self.lost_period {
                 self.examine_lost_period(departure, file, period);
             }
-            if let Some(recipient) = departure.recipient.as_ref().filter(|_| !state.gate.is_guarded(file)) {
-                self.examine_same_folder(position, file, recipient);
+            if let Some(recipient) = &departure.recipient {
+                self.examine_repeated_sends(position, file, recipient);
+                if !state.gate.is_guarded(file) {
+                    self.examine_same_folder(position, file, recipient);
+                }
             }
             let Some(standing) = state.gate.standings.get(&file) else { continue };
             self.examine_standing(position, file, standing);

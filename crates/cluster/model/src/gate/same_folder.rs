@@ -9,12 +9,13 @@ use super::copies::{DeliveryKey, DeliveryRecord};
 use super::fallbacks::is_failure_step;
 use super::objection::Objection;
 use super::passage::{Passage, Recipient};
+use super::repeated_sends::follows_send;
 use super::ruling::Judge;
 use super::served_folders::{ReachedSteps, is_redirected};
 use super::target_folder::TargetFolder;
 use crate::ids::TransferId;
 use crate::queue::EventRecord;
-use crate::routes::Step;
+use crate::routes::{Destination, Step};
 use crate::state::State;
 
 impl Passage<'_> {
@@ -102,22 +103,30 @@ impl Passage<'_> {
     }
 }
 
-/// Whether the step brings the file into a folder that the other kind of step, or an earlier pass, has reached through another site.
-pub(super) fn repeats_at_alias(
+/// Whether the step repeats a copy in its folder that the records of its recipient do not show as such.
+pub(super) fn repeats_in_folder(
     state: &State,
     event: &EventRecord,
     step: u32,
     file: TransferId,
     to: &Recipient,
+    has_arrived: impl Fn(&Destination) -> bool,
 ) -> bool {
+    // A step that was still trying may have been given up since.
+    let is_served = |other: &Recipient| match other {
+        Recipient::Site(name) => has_arrived(&Destination::site(name)),
+        _ => true,
+    };
     let has_copy = |at: Passage<'_>| {
         at.fallbacks_in_folder(file, to).iter().any(|(key, _)| key.recipient != *to)
             || !at.earlier_passes_in_folder(file, to, |other| other != to).is_empty()
-            || (at.is_substitute() && at.served_by_normal_steps(file, to).iter().any(|other| other != to))
+            || at.repeated_sends(file, to).iter().any(is_served)
+            || (at.is_substitute()
+                && at.served_by_normal_steps(file, to).iter().any(|other| other != to && is_served(other)))
     };
     let may_count = |record: &DeliveryRecord| record.is_fallback || record.folder.is_some();
     (is_failure_step(event, step)
-        || is_redirected(state, event)
+        || follows_send(event, step)
         || state.gate.records_of(file).any(|(_, record)| may_count(record)))
         && Passage::of(state, event, step).is_some_and(has_copy)
 }

@@ -60,7 +60,7 @@ pub(super) struct ReachedSteps<'a> {
 }
 
 /// Whether the run has the same files, in the same order, after this step.
-fn keeps_files(step: &Step) -> bool {
+pub(super) fn keeps_files(step: &Step) -> bool {
     step.passes_file_on() || matches!(step.kind(), "notify" | "log" | "on-failure")
 }
 
@@ -78,6 +78,10 @@ impl ReachedSteps<'_> {
     /// The targets of the run's present files. The steps before a `select` had other files.
     pub(super) fn targets(&self) -> Vec<StepTarget> {
         self.targets_of(self.steps().rev().take_while(|(_, step)| step.kind() != "select"))
+    }
+
+    pub(super) fn targets_between(&self, first: usize, last: usize) -> Vec<StepTarget> {
+        self.targets_of(self.run.route.steps.iter().enumerate().take(last + 1).skip(first))
     }
 
     /// The targets of the run's own file, if a `select` has replaced it since.

@@ -57,6 +57,11 @@ impl TargetFolder {
         }
     }
 
+    /// Whether the two are the same, whatever their placeholders stand for.
+    pub(super) fn is_same_as(&self, other: &Self) -> bool {
+        matches!((self, other), (Self::Path(own), Self::Path(other)) if symbols_of(own) == symbols_of(other))
+    }
+
     /// Whether the two differ, whatever their placeholders stand for.
     pub(super) fn differs_from(&self, other: &Self) -> bool {
         match (self, other) {

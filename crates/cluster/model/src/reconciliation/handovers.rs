@@ -105,7 +105,7 @@ impl<'a> DeliveringStep<'a> {
                             || gate::is_doubled_without_guard(state, transfer, file.blob)
                             || gate::repeats_other_part(state, event, self.index, position, transfer, destination)
                     };
-                    let twin = gate::delivered_twin(state, event, self.index, transfer, destination)
+                    let twin = gate::delivered_twin(state, event, self.index, position, transfer, destination)
                         .or_else(|| (carried.len() > 1).then(|| state.gate.earlier_twin(transfer, is_carried))?);
                     if part.is_some() && split.insert(transfer) {
                         facts.push((vec![transfer], FactKind::Split));

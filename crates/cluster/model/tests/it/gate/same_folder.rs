@@ -262,3 +262,70 @@ fn a_guarded_file_in_another_folder_of_the_server_is_no_repetition() {
     assert_eq!(bank.copies, [("failed", 1), ("in", 1)].into());
     assert!(!report(&bank.state).has_repetitions());
 }
+
+#[test]
+fn a_route_sends_to_one_path_only_once_without_a_release() {
+    let renamed = step(ActionKind::Send, r#""site":"site","name":"{name}.bak""#);
+    let cases = [(send(), true), (send_to("alias"), true), (send_to("beside"), false), (renamed, false)];
+    for has_guard in [false, true] {
+        for (second, is_held) in cases.clone() {
+            let case = format!("{second:?}, guard: {has_guard}");
+            let mut state = with_sites();
+            let guard = has_guard.then(|| action(ActionKind::Guard));
+            apply(&mut state, [route("a", "file.received", guard.into_iter().chain([send(), second]).collect())]);
+            let run = if has_guard { payment(&mut state, 1) } else { arrives(&mut state, "pay", 1) };
+            let mut bank = Bank { state, run, copies: BTreeMap::new(), held_before: None };
+            bank.work();
+            assert_eq!(bank.held_before.is_some(), is_held, "{case}");
+            if is_held {
+                assert!(release(&mut bank.state, run, 1), "{case}");
+                bank.work();
+            }
+            assert_eq!(bank.copies.values().sum::<u32>(), 2, "{case}");
+            assert_eq!(report(&bank.state).has_repetitions(), is_held, "{case}");
+        }
+    }
+}
+
+#[test]
+fn the_second_of_two_destinations_for_one_path_is_held() {
+    for has_first_failed in [false, true] {
+        let mut state = with_sites();
+        apply(&mut state, [route("a", "file.received", vec![step(ActionKind::Send, r#""sites":["site","alias"]"#)])]);
+        let run = arrives(&mut state, "pay", 1);
+        let deliveries = crate::destinations::start(&mut state, run);
+        if has_first_failed {
+            ended(&mut state, deliveries[0], failed());
+            assert!(deliver(&mut state, deliveries[1]));
+            retry(&mut state, deliveries[0]);
+        } else {
+            assert!(!deliver(&mut state, deliveries[1]));
+        }
+        assert_eq!(deliver(&mut state, deliveries[0]), !has_first_failed);
+    }
+}
+
+#[test]
+fn a_released_destination_repeats_none_that_is_still_trying() {
+    let mut state = with_sites();
+    apply(&mut state, [route("a", "file.received", vec![step(ActionKind::Send, r#""sites":["site","alias"]"#)])]);
+    let run = arrives(&mut state, "pay", 1);
+    let second = crate::destinations::start(&mut state, run)[1];
+    assert!(!deliver(&mut state, second) && release(&mut state, second, 1) && deliver(&mut state, second));
+    assert!(!report(&state).has_repetitions());
+}
+
+#[test]
+fn a_released_payment_through_a_second_site_is_a_repetition() {
+    let guarded = |plan: Plan| [vec![action(ActionKind::Guard)], plan.steps()].concat();
+    let mut state = with_sites();
+    apply(&mut state, [route("a", "file.received", guarded(Plan { before: Some("site"), after: None }))]);
+    let run = payment(&mut state, 1);
+    let mut bank = Bank { state, run, copies: BTreeMap::new(), held_before: None };
+    bank.work();
+    bank.replace(Replacement::OtherSteps, Plan { before: Some("alias"), after: None });
+    assert!(release(&mut bank.state, run, 1));
+    bank.work();
+    assert_eq!(bank.copies["in"], 2);
+    assert!(report(&bank.state).has_repetitions());
+}
