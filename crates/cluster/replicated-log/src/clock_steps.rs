@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use flotilla_model::REST_MS;
+use flotilla_model::{Feature, REST_MS, State};
 
 use crate::ReplicatedLog;
 
@@ -12,16 +12,21 @@ const COMPARISON_TIME: Duration = Duration::from_secs(5);
 const WAIT_MAX: Duration = Duration::from_millis(REST_MS);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-fn is_verdict_due() -> bool {
+fn is_verdict_due(waited: Duration) -> bool {
     let limit = if flotilla_clock::is_in_doubt() { WAIT_MAX } else { COMPARISON_TIME };
+    // An older doubt may have lacked a primary until now, or it may be this node's alone.
+    let is_unrecorded = |age: Duration| age < WAIT_MAX || waited < COMPARISON_TIME;
     flotilla_clock::since_step().is_some_and(|age| age < limit)
-        || flotilla_clock::age_of_doubt().is_some_and(|age| age < WAIT_MAX)
+        || flotilla_clock::age_of_doubt().is_some_and(is_unrecorded)
 }
 
-/// Returns immediately, unless this machine's clock has just jumped or come into doubt. Call this before you propose a file.
+/// Returns immediately, unless this machine's clock has just jumped or is in doubt. Call this before you propose a file.
 pub async fn await_verdict_on_clock(log: &dyn ReplicatedLog) {
-    while is_verdict_due() && log.view().state.clock_doubt().is_none() {
+    let lacks_doubt = |state: &State| state.clock_doubt().is_none() && state.formats().has(Feature::SafeRecovery);
+    let mut waited = Duration::ZERO;
+    while is_verdict_due(waited) && lacks_doubt(&log.view().state) {
         tokio::time::sleep(POLL_INTERVAL).await;
+        waited += POLL_INTERVAL;
     }
 }
 

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use clap::Subcommand;
-use flotilla_api::{ClockConfirmation, ClockView};
+use flotilla_api::{ClockConfirmation, ClockView, to_ms};
 use flotilla_client::Client;
 
 use super::call;
@@ -59,7 +59,10 @@ async fn confirm(client: &Client, yes: bool, format: Format) -> Result<()> {
         standard_input::confirm(&question)?;
     }
     let after = call(client.confirm_clock(ClockConfirmation { time }).await)?;
-    answer(format, &after, |after| match is_change {
+    // The clocks may have been corrected since the first answer.
+    let after_ms = to_ms(after.time);
+    let has_moved = is_change && after_ms.abs_diff(to_ms(time)) < after_ms.abs_diff(to_ms(before.time));
+    answer(format, &after, |after| match has_moved {
         true => format!("the cluster's time was {:.0}, and is now {:.0}\n{effect}", before.time, after.time),
         false => format!("nothing was changed: {}", shown(after)),
     })

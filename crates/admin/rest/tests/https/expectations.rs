@@ -83,6 +83,16 @@ async fn a_jump_of_the_clocks_marks_results_in_the_metrics_and_the_monthly_repor
     harness.log.apply(Command::SetClockDoubt { doubt: None, now_ms: later_ms });
     judge(&harness, later_ms);
     assert_eq!(marks().await, [true, true]);
+
+    // A watch that catches up is without a next deadline between the commands.
+    let now_ms = later_ms + 3 * DAY_MS;
+    harness.log.apply(Command::Tick { now_ms });
+    let mut planner = DeadlinePlanner::default();
+    while let Some(command) = planner.commands(&harness.log.state(), &[NodeId(2)], now_ms, 1).pop() {
+        let row = client.deadlines(&DeadlinesQuery::default()).await.unwrap().items.remove(0);
+        assert!(!row.problem.unwrap_or_default().contains("no further deadline"));
+        harness.log.apply(command);
+    }
     harness.stop().await;
 }
 
