@@ -72,9 +72,13 @@ pub(crate) fn routes_after_staging<'a>(
     path: &FilePath,
     file: TransferId,
 ) -> Vec<&'a Route> {
-    let is_answered = || file_and_answer_routes(state, account).any(|(_, route)| is_answer_route(&route.steps));
-    let follows_all = state.parameters.asks_when_in_doubt() || is_answered();
-    chains_after(state, account, path, file, follows_all)
+    chains_after(state, account, path, file, follows_all_files(state, account))
+}
+
+/// Whether the account's files are followed from one schedule to the next even without a guard.
+pub(super) fn follows_all_files(state: &State, account: &AccountName) -> bool {
+    state.parameters.asks_when_in_doubt()
+        || file_and_answer_routes(state, account).any(|(_, route)| is_answer_route(&route.steps))
 }
 
 /// Unless it `follows_all`, only a chain with a guard counts for a file that has passed none.

@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Gate;
+use super::later_runs::follows_all_files;
+use super::parts::hands_files_over;
 use super::portion::Portion;
 use super::repeated_results::may_be_resubmitted;
 use super::standing::{is_shared, make_room};
@@ -97,13 +99,14 @@ impl Derivation<'_> {
             traces.doubled.entry(*file).or_default().extend(contents());
         }
 
-        // A later run may take the results of files without a guard to one.
+        // A later run may take the results of files without a guard to one, or deliver them.
         let has_guard = || all_routes_of(state, &event.account).any(Route::has_guard);
-        let may_meet_guard = sources.len() > 1 && has_guard();
+        let is_staged = || follows_all_files(state, &event.account) && !hands_files_over(&event.route);
+        let has_later_use = sources.len() > 1 && (has_guard() || is_staged());
         // An archive of archives can grow for ever, but its open files cannot.
         let has_room = sources.len() * self.results.len() <= state.limits.run_files;
         let is_followed =
-            |file: TransferId| state.gate.is_guarded(file) || (may_meet_guard && (has_room || state.is_owed(file)));
+            |file: TransferId| state.gate.is_guarded(file) || (has_later_use && (has_room || state.is_owed(file)));
         sources.retain(|file, _| !is_shared(*file) && (*file == carrier || is_followed(*file)));
         // Each of the files may be in any result.
         if sources.len().min(self.results.len()) > 1 && sources.len() * self.results.len() > state.limits.run_files {

@@ -115,7 +115,7 @@ pub(super) struct Standing {
     /// Contents without an entry stand for the whole file.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) portions: BTreeMap<BlobId, Vec<super::portion::Portion>>,
-    /// The other files in each archive that carries this file's transfer, if they have a guard or may meet one.
+    /// The other files in each archive that carries this file's transfer, if a later run needs to know them.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) packed: BTreeMap<BlobId, BTreeSet<TransferId>>,
     /// The contents that may have a portion of this file twice, because a step has joined inputs that overlap.

@@ -198,3 +198,30 @@ fn a_packed_payment_cannot_be_withdrawn_and_its_twin_in_the_same_archive_is_list
     assert!(release(&mut state, id, 1) && deliver(&mut state, id));
     assert_eq!(counts(&super::reconciliation::so_far(&state)), [0, 3, 2, 1, 0, 0]);
 }
+
+#[test]
+fn the_files_in_an_archive_are_followed_without_a_guard_too() {
+    for is_sent in [true, false] {
+        let mut state = cluster(Vec::new());
+        let packing = step(ActionKind::Compress, r#""folder":"out","name":"all.zip","deletes_original":true"#);
+        let paying = vec![action(ActionKind::Schedule), step(ActionKind::Select, r#""folder":"out""#), send()];
+        apply(&mut state, [answer_route("a"), route("a", "file.scheduled.pay", paying), schedule("in", vec![packing])]);
+        apply(&mut state, [stored("a", "in/pay1", 1, 1), stored("a", "in/pay2", 2, 1)]);
+        let id = run_with_all(&mut state, &["in/pay1", "in/pay2"]);
+        change(&mut state, id, result("out/all.zip", 3));
+        change(&mut state, id, RunChange::ReleaseResults { inputs: Inputs::Removed });
+        ended(&mut state, id, WorkEnd::Done);
+        assert_eq!((answered(&mut state), counts(&report(&state))), (vec![], [0, 2, 0, 0, 0, 2]));
+
+        if is_sent {
+            apply(&mut state, [schedule("out", vec![send()])]);
+            let id = run_with(&mut state, "out/all.zip");
+            assert!(deliver(&mut state, id));
+        }
+        apply(&mut state, [remove("a", "out/all.zip")]);
+        let expected = if is_sent { (Accepted, [0, 2, 2, 0, 0, 0]) } else { (Rejected, [0, 2, 0, 0, 2, 0]) };
+        assert_eq!((answered(&mut state), counts(&report(&state))), (vec![expected.0; 2], expected.1));
+        let is_marked = |id| state.undelivered(state.transfer(TransferId(id)).unwrap()).is_some();
+        assert_eq!([1, 2].map(is_marked), [!is_sent; 2]);
+    }
+}
