@@ -142,6 +142,28 @@ async fn an_archive_is_not_green_until_its_last_part_is_sent() {
 }
 
 #[actix_web::test]
+async fn a_site_is_not_green_if_a_part_has_missed_its_schedule() {
+    let harness = distributed_as(&[("ann", "in/old.xml")]).await;
+    harness.log.apply(Command::put_file_route(account("bob"), vec![step(ActionKind::Decompress, json!({}))]));
+    harness.log.apply(stored("bob", 7));
+    let transfer = harness.log.state().last_transfer();
+    let lease = claim(&harness.log, 1)[0];
+    for (number, name) in [(8, "in/pay.xml"), (9, "in/fee.xml")] {
+        let file = FileSubject { path: path(name), blob: BlobId(number), length: 5, sha256: Sha256([1; 32]), transfer };
+        let result = WorkFile { account: account("bob"), file };
+        change(&harness, lease, 0, RunChange::HoldResult { result, holders: vec![NodeId(1), NODE] });
+    }
+    change(&harness, lease, 0, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    complete(&harness.log, vec![lease], WorkEnd::Done);
+    harness.log.apply(Command::from(RemoveFile { account: account("bob"), path: path("in/fee.xml"), expected: None }));
+    send(&harness, "bob", "bank");
+
+    let page = Console::of(&harness, "root").await.read(&format!("/console/files/{transfer}")).await;
+    assert!(page.contains("pill warn\">partly delivered<") && !page.contains("pill ok\">delivered"), "{page}");
+    harness.stop().await;
+}
+
+#[actix_web::test]
 async fn an_archive_with_more_parts_than_its_record_names_is_not_green() {
     let paths: Vec<_> = (0..200).map(|number| format!("in/{}{number}.xml", "long/".repeat(100))).collect();
     let harness = distributed_as(&paths.iter().map(|path| ("bob", path.as_str())).collect::<Vec<_>>()).await;

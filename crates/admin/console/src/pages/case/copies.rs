@@ -15,6 +15,8 @@ use crate::{Tone, Visitor, filters};
 
 /// Each copy may need a search of the history, and the page refreshes itself.
 const COPIES_MAX: usize = 10;
+/// The beginning of the reason for which an archive is incomplete at its destinations.
+const LOST_PART: &str = "a part of the file ";
 
 #[derive(Template)]
 #[template(path = "case_copies.html")]
@@ -137,6 +139,12 @@ impl CopyRow {
             let to = Addressee::parse(name);
             if deliveries.iter().all(|one| one.to != to) {
                 deliveries.push(CopyDelivery::counted(to, *count, &transfer));
+            }
+        }
+        if transfer.undelivered_reason.as_deref().is_some_and(|reason| reason.starts_with(LOST_PART)) {
+            for cell in deliveries.iter_mut().filter(|cell| cell.tone == "ok") {
+                cell.state = "partly delivered".to_owned();
+                cell.tone = "warn";
             }
         }
         Self { transfer, deliveries }
