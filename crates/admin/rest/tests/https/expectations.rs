@@ -66,7 +66,8 @@ async fn a_jump_of_the_clocks_marks_results_in_the_metrics_and_the_monthly_repor
     let (harness, _) = scene().await;
     harness.log.apply(harness.log.state().use_formats(Release::newest(), "", NOW_MS));
     let client = harness.local();
-    let settings = ExpectationSettings { by: Some("06:00".to_owned()), ..ExpectationSettings::default() };
+    let names = vec!["absent.csv".to_owned()];
+    let settings = ExpectationSettings { by: Some("06:00".to_owned()), names, ..ExpectationSettings::default() };
     client.put_expectation(&of("ann"), "daily", &settings, Some(0)).await.unwrap();
     let marks = async || {
         let query = MonthlyReportQuery { account: None, group: None, month: Some("2023-11".to_owned()) };
