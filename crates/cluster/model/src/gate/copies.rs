@@ -426,6 +426,9 @@ pub(crate) fn end_run(state: &mut State, event: &EventRecord, end: EventEnd) {
     if state.gate.standings.is_empty() || event.run_id() != event.id {
         return;
     }
+    if !is_completed && state.formats().has(crate::Feature::BalancedDays) {
+        super::standing::keep_with_originals(state, event);
+    }
     let delivers = is_last_run(state, event);
     for file in crate::transfers::transfers_of_run(state, event) {
         if !state.gate.standings.contains(&file) {

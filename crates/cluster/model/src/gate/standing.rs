@@ -396,6 +396,16 @@ pub(super) fn track(state: &mut State, event: &EventRecord) -> Vec<TransferId> {
     files
 }
 
+/// Keeps the records of an abandoned run for as long as the next one could select its originals. Their results may go sooner.
+pub(super) fn keep_with_originals(state: &mut State, run: &EventRecord) {
+    for original in state.runs.originals(run) {
+        let found = state.file(&run.account, &original.path).filter(|row| row.blob == original.blob);
+        if let Some(file) = found.map(|row| row.identity()).filter(|file| state.gate.has_records(*file)) {
+            state.gate.change_standing(file, |row| row.add_contents([original.blob]));
+        }
+    }
+}
+
 /// Keeps the standings of a run's files for as long as the results of its step exist.
 pub(crate) fn note_results(state: &mut State, event: &EventRecord, files: &[WorkFile]) {
     let known = files.iter().filter(|one| state.gate.standings.contains(&one.file.transfer));

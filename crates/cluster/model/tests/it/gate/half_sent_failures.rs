@@ -55,6 +55,15 @@ fn the_next_run_completes_the_parts_of_a_failure_step() {
 }
 
 #[test]
+fn a_sent_part_is_remembered_for_as_long_as_its_archive_waits() {
+    let (mut state, id, _) = with_half_sent_parts();
+    apply(&mut state, [operate(id, EventAction::Discard), remove("a", "p0"), remove("a", "p1")]);
+    passes(&mut state, 60_000);
+    let id = fail_with_parts(&mut state, [258, 259]);
+    assert_eq!([0, 1].map(|position| send_file(&mut state, id, position)), [STOPPED, Outcome::Done]);
+}
+
+#[test]
 fn a_part_that_a_release_sends_under_a_new_name_is_a_repetition() {
     let (mut state, id, _) = with_half_sent_parts();
     apply(&mut state, [operate(id, EventAction::Discard)]);
