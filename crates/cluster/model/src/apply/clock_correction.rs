@@ -107,7 +107,7 @@ impl State {
             && row.value.parse().is_ok_and(was_wrong)
     }
 
-    /// Lets a person undo a correction back at once, although commands with that time count as outdated.
+    /// Lets a person restore the time immediately after setting it back. Other commands with the former time count as outdated.
     pub(super) fn accept_former_time(&mut self, now_ms: u64) {
         if self.predates_correction(now_ms) {
             let clock_ms = self.header.clock_ms;

@@ -50,7 +50,7 @@ pub(super) fn extend_latest_gap(state: &mut State, until_ms: u64) {
     }
 }
 
-/// The gaps that a correction back has dated anew, by the position of their restore point.
+/// The gaps whose dates changed when the time was set back, by the position of their restore point.
 fn corrected_gaps(state: &State) -> BTreeMap<usize, (u64, u64)> {
     read_note(state, parameter_names::CORRECTED_GAPS).unwrap_or_default()
 }
