@@ -34,20 +34,20 @@ impl Operations {
         let mut changes = self.consensus.watch_status();
         let ordered = self.consensus.transfer_leadership(to).await;
         ordered.map_err(|error| NodeProblem::unavailable(error.to_string()))?;
-        let taken = async {
+        let elected = async {
             loop {
-                if self.consensus.status().leader == Some(to) || !changes.changed().await {
+                let present = self.consensus.status();
+                if (present.term > status.term && present.leader.is_some()) || !changes.changed().await {
                     return;
                 }
             }
         };
-        if tokio::time::timeout(DEADLINE, taken).await.is_err() {
-            let leader = self.consensus.status().leader;
+        drop(tokio::time::timeout(DEADLINE, elected).await);
+        let leader = self.consensus.status().leader;
+        if leader != Some(to) {
             let leads =
                 leader.map_or_else(|| "there is no primary".to_owned(), |node| format!("node {node} is the primary"));
-            return Err(NodeProblem::unknown(format!(
-                "node {to} did not become the primary within {DEADLINE:?}: {leads}"
-            )));
+            return Err(NodeProblem::unknown(format!("node {to} did not become the primary in time: {leads}")));
         }
         let took_ms = begun.elapsed().as_millis() as u64;
         tracing::info!(%to, took_ms, "the primary role was handed over");

@@ -1,5 +1,7 @@
 //! `cluster/primary`: shows the current primary and hands its role over.
 
+use std::time::Instant;
+
 use actix_web::web;
 use flotilla_api::{HandOverAnswer, HandOverRequest, NodeStatus, PrimaryView, PromotionView};
 use flotilla_config::parameters::Parameters;
@@ -11,6 +13,9 @@ use crate::interface::{Routes, Tag};
 use crate::problems::Code;
 use crate::server::{Body, Operate, Read};
 use flotilla_api::nodes::{NodeAnswer, NodeRequest};
+
+/// Each failed hand-over delays all changes by an election.
+const ATTEMPTS_MAX: usize = 3;
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Cluster);
@@ -77,11 +82,76 @@ pub async fn hand_over(
     });
     // Record the operation first, so that nothing happens without a majority.
     admin.change(&caller, noted).await?;
-    let answer = admin.ask(primary, NodeRequest::HandOver { to: request.to }).await?;
-    let NodeAnswer::HandedOver { from, to, took_ms } = answer else {
-        return Err(ApiError::internal("unexpected response from the primary"));
+    let attempt = async |node: NodeId| {
+        let answer = admin.ask(node, NodeRequest::HandOver { to: request.to }).await;
+        // Wait until this node follows the new primary.
+        admin.latest_view().await;
+        Attempt { answer, primary: admin.parts().facts.status().consensus.primary }
     };
-    // Wait until this node follows the new primary before responding.
-    admin.latest_view().await;
-    Ok(web::Json(HandOverAnswer { from, to, took_ms }))
+    Ok(web::Json(persist(primary, request.to, attempt).await?))
+}
+
+struct Attempt {
+    answer: Result<NodeAnswer, ApiError>,
+    /// The primary after the attempt.
+    primary: Option<NodeId>,
+}
+
+/// A busy successor can miss its turn of half a second. Any node may win the election that follows, and is then asked again.
+async fn persist(
+    from: NodeId,
+    wanted: Option<NodeId>,
+    mut attempt: impl AsyncFnMut(NodeId) -> Attempt,
+) -> Result<HandOverAnswer, ApiError> {
+    let begun = Instant::now();
+    let mut asked = from;
+    let mut attempts = 0;
+    loop {
+        attempts += 1;
+        let Attempt { answer, primary } = attempt(asked).await;
+        let total_ms = begun.elapsed().as_millis() as u64;
+        let error = match answer {
+            Ok(NodeAnswer::HandedOver { to, took_ms, .. }) => {
+                return Ok(HandOverAnswer { from, to, took_ms: if attempts == 1 { took_ms } else { total_ms } });
+            }
+            Ok(_) => return Err(ApiError::internal("unexpected response from the primary")),
+            Err(error) => error,
+        };
+        match primary.filter(|_| matches!(error.code, Code::OutcomeUnknown | Code::Unavailable)) {
+            Some(to) if to != from && wanted.is_none_or(|wanted| wanted == to) => {
+                return Ok(HandOverAnswer { from, to, took_ms: total_ms });
+            }
+            Some(next) if attempts < ATTEMPTS_MAX => asked = next,
+            _ => return Err(error),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Node 1 begins as the primary. `winners` has the result of each election. Returns the new primary, and the nodes that were asked.
+    async fn after_elections(wanted: Option<u64>, failure: Code, winners: &[u64]) -> (Option<u64>, Vec<u64>) {
+        let mut asked = Vec::new();
+        let attempt = async |node: NodeId| {
+            let to = NodeId(winners[asked.len()]);
+            asked.push(node.0);
+            Attempt { answer: Err(ApiError::new(failure, "too slow")), primary: Some(to) }
+        };
+        let answer = persist(NodeId(1), wanted.map(NodeId), attempt).await;
+        (answer.ok().map(|answer| answer.to.0), asked)
+    }
+
+    #[actix_web::test]
+    async fn a_failed_hand_over_is_repeated_by_the_winner_of_the_election() {
+        assert_eq!(after_elections(Some(3), Code::OutcomeUnknown, &[1, 2, 3]).await, (Some(3), vec![1, 1, 2]));
+        assert_eq!(after_elections(None, Code::OutcomeUnknown, &[1, 2]).await, (Some(2), vec![1, 1]));
+        assert_eq!(after_elections(Some(3), Code::OutcomeUnknown, &[1, 1, 1]).await, (None, vec![1, 1, 1]));
+    }
+
+    #[actix_web::test]
+    async fn a_refused_hand_over_is_not_repeated() {
+        assert_eq!(after_elections(Some(3), Code::WrongState, &[1]).await, (None, vec![1]));
+    }
 }
