@@ -141,26 +141,48 @@ async fn an_archive_is_not_green_until_its_last_part_is_sent() {
     harness.stop().await;
 }
 
-#[actix_web::test]
-async fn a_site_is_not_green_if_a_part_has_missed_its_schedule() {
+/// The page of an archive of `bob`, whose part `lost` is deleted. A second schedule is set up to send the folder `fees` to `erp`.
+async fn page_after_loss_of(lost: &str) -> String {
     let harness = distributed_as(&[("ann", "in/old.xml")]).await;
+    let steps = vec![
+        step(ActionKind::Schedule, json!({"every": "1d"})),
+        step(ActionKind::Select, json!({"folder": "fees"})),
+        step(ActionKind::Send, json!({"site": "erp"})),
+    ];
+    let kind = KindPattern::parse("file.scheduled.fees").unwrap();
+    let route =
+        PutKindRoute { account: account("bob"), kind, steps, lane: None, priority: None, expected_version: None };
+    harness.log.apply(Command::from(route));
     harness.log.apply(Command::put_file_route(account("bob"), vec![step(ActionKind::Decompress, json!({}))]));
     harness.log.apply(stored("bob", 7));
     let transfer = harness.log.state().last_transfer();
     let lease = claim(&harness.log, 1)[0];
-    for (number, name) in [(8, "in/pay.xml"), (9, "in/fee.xml")] {
+    for (number, name) in [(8, "in/pay.xml"), (9, lost)] {
         let file = FileSubject { path: path(name), blob: BlobId(number), length: 5, sha256: Sha256([1; 32]), transfer };
         let result = WorkFile { account: account("bob"), file };
         change(&harness, lease, 0, RunChange::HoldResult { result, holders: vec![NodeId(1), NODE] });
     }
     change(&harness, lease, 0, RunChange::ReleaseResults { inputs: Inputs::Removed });
     complete(&harness.log, vec![lease], WorkEnd::Done);
-    harness.log.apply(Command::from(RemoveFile { account: account("bob"), path: path("in/fee.xml"), expected: None }));
+    harness.log.apply(Command::from(RemoveFile { account: account("bob"), path: path(lost), expected: None }));
     send(&harness, "bob", "bank");
 
     let page = Console::of(&harness, "root").await.read(&format!("/console/files/{transfer}")).await;
-    assert!(page.contains("pill warn\">partly delivered<") && !page.contains("pill ok\">delivered"), "{page}");
     harness.stop().await;
+    page
+}
+
+#[actix_web::test]
+async fn a_site_is_not_green_if_a_part_has_missed_its_schedule() {
+    let page = page_after_loss_of("in/fee.xml").await;
+    assert!(page.contains("pill warn\">partly delivered<") && !page.contains("pill ok\">delivered"), "{page}");
+}
+
+#[actix_web::test]
+async fn a_site_is_green_if_the_lost_part_was_meant_for_another() {
+    let page = page_after_loss_of("fees/fee.xml").await;
+    assert!(page.contains("pill ok\">delivered<") && !page.contains("partly delivered"), "{page}");
+    assert!(page.contains("Delivery skipped"), "{page}");
 }
 
 #[actix_web::test]

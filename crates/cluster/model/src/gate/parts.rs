@@ -54,7 +54,13 @@ impl Gate {
         self.parts_of(file).next().is_some()
     }
 
-    /// The names under which later runs await parts of the file.
+    /// For each lost part, the name under which a run was going to take it, if that is known.
+    pub(crate) fn names_of_lost_parts(&self, file: TransferId) -> Vec<Option<&(AccountName, FilePath)>> {
+        let lost = self.parts_of(file).filter(|(_, fate)| *fate == PartFate::Lost);
+        lost.map(|(blob, _)| self.standings.get(&file)?.awaited_names.get(&blob)).collect()
+    }
+
+    /// The names under which later runs await parts of the file, or did so until the parts were lost.
     pub(crate) fn names_of_parts(&self, file: TransferId) -> impl Iterator<Item = &(AccountName, FilePath)> {
         self.standings.get(&file).into_iter().flat_map(|row| row.awaited_names.values())
     }
@@ -210,8 +216,9 @@ pub(super) fn hands_files_over(route: &Route) -> bool {
 /// Whether parts still lie where a run was going to take them, although none is set up for that any more.
 pub(crate) fn have_parts_lost_schedule(state: &State, file: TransferId) -> bool {
     let names = state.gate.standings.get(&file).into_iter().flat_map(|row| &row.awaited_names);
+    let awaited = names.filter(|(blob, _)| state.gate.fate_of(file, **blob) != Some(PartFate::Lost));
     let mut present =
-        names.filter(|(blob, (account, path))| runs::is_in_folder(state, account, path, **blob)).peekable();
+        awaited.filter(|(blob, (account, path))| runs::is_in_folder(state, account, path, **blob)).peekable();
     present.peek().is_some() && present.all(|(_, (account, path))| !is_awaited_by_owner(state, account, path, file))
 }
 

@@ -109,7 +109,7 @@ pub(super) struct Standing {
     pub(super) shared_by_sender: BTreeSet<(u64, BlobId)>,
     #[serde(skip_serializing_if = "is_default")]
     pub(super) parts: BTreeMap<BlobId, super::parts::PartFate>,
-    /// The names under which runs await parts. A change of the schedules can end such a wait.
+    /// The names under which runs await parts, or did so until their loss. A change of the schedules can end such a wait.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) awaited_names: BTreeMap<BlobId, (AccountName, FilePath)>,
     /// Contents without an entry stand for the whole file.

@@ -1,6 +1,6 @@
 //! The deliveries of single parts of an archive. The parts share one transfer, whose obligations do not tell them apart.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::addressee::Addressee;
 use super::fact::{FactKind, Handover, Occasion};
@@ -9,6 +9,7 @@ use super::plans::{LaterRuns, with_staging};
 use super::recording::PARTS_MAX;
 use crate::gate;
 use crate::ids::TransferId;
+use crate::names::{AccountName, FilePath};
 use crate::runs::WorkFile;
 use crate::state::State;
 use crate::transfers::Transfer;
@@ -84,22 +85,32 @@ impl State {
                 return PartProgress { lacking: Vec::new(), may_have_arrived: true, is_unrecorded: true };
             }
 
-            let mut lacking = self.destinations_of_part(part);
+            let mut lacking = self.destinations_of_part(&part.account, &part.file.path, file);
             lacking.retain(|to| if *to == Addressee::Undecided { reached.is_empty() } else { !reached.contains(&to) });
             PartProgress { lacking, may_have_arrived: is_truncated || !copies.is_empty(), is_unrecorded: is_truncated }
         }
     }
 
+    /// The destinations that the file's lost parts were meant for. `Undecided` stands for any.
+    pub fn destinations_of_lost_parts(&self, file: TransferId) -> BTreeSet<Addressee> {
+        let mut destinations = BTreeSet::new();
+        for name in self.gate.names_of_lost_parts(file) {
+            let known = name.map(|(account, path)| self.destinations_of_part(account, path, file));
+            destinations.extend(known.filter(|all| !all.is_empty()).unwrap_or_else(|| vec![Addressee::Undecided]));
+        }
+        if destinations.is_empty() { BTreeSet::from([Addressee::Undecided]) } else { destinations }
+    }
+
     /// Empty if only clean-ups take the part.
-    fn destinations_of_part(&self, WorkFile { account, file }: &WorkFile) -> Vec<Addressee> {
-        let paths = std::slice::from_ref(&file.path);
+    fn destinations_of_part(&self, account: &AccountName, path: &FilePath, file: TransferId) -> Vec<Addressee> {
+        let paths = std::slice::from_ref(path);
         let later = LaterRuns::of(self, account);
         if later.only_clean_up(paths) {
             return Vec::new();
         }
         let mut awaited = later.awaiting(paths);
         awaited.retain(|to| later.delivers_promptly(to));
-        let awaited = with_staging(self, account, file.transfer, paths, awaited);
+        let awaited = with_staging(self, account, file, paths, awaited);
         if awaited.is_empty() { vec![Addressee::Undecided] } else { awaited }
     }
 }

@@ -142,10 +142,8 @@ impl CopyRow {
             }
         }
         if transfer.undelivered_reason.as_deref().is_some_and(|reason| reason.starts_with(LOST_PART)) {
-            for cell in deliveries.iter_mut().filter(|cell| cell.tone == "ok") {
-                cell.state = "partly delivered".to_owned();
-                cell.tone = "warn";
-            }
+            let lacking = state.destinations_of_lost_parts(transfer.id);
+            deliveries.iter_mut().for_each(|cell| cell.note_lost_parts(&lacking));
         }
         Self { transfer, deliveries }
     }
@@ -184,6 +182,16 @@ impl CopyDelivery {
             _ => (format!("delivered {count} times"), "warn"),
         };
         Self { to, state, tone, at: None, is_resend: false }
+    }
+
+    /// `lacking` has the destinations of the lost parts. An account among them might have passed its part on to any other.
+    fn note_lost_parts(&mut self, lacking: &BTreeSet<Addressee>) {
+        let is_uncertain = lacking.iter().any(|to| matches!(to, Addressee::Undecided | Addressee::Account(_)));
+        if self.tone == "ok" && (is_uncertain || lacking.contains(&self.to)) {
+            let words = if lacking.contains(&self.to) { "partly delivered" } else { "delivered, may lack a part" };
+            words.clone_into(&mut self.state);
+            self.tone = "warn";
+        }
     }
 
     /// `lacking` has the destinations of the stopped parts. Those lie in accounts, so an undecided destination is a later one.
