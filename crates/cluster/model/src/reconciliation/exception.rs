@@ -92,7 +92,7 @@ impl ExceptionKind {
             Self::Replaced => ("replaced", "Replaced"),
             Self::Discarded => ("discarded", "Discarded"),
             Self::Cancelled => ("cancelled", "Cancelled"),
-            Self::Deleted => ("deleted", "Deleted"),
+            Self::Deleted => ("deleted", "Deleted or moved"),
             Self::Skipped => ("skipped", "Skipped"),
             Self::NotDownloaded => ("not-downloaded", "Not downloaded"),
             Self::Settled => ("settled", "Settled"),

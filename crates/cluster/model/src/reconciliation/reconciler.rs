@@ -182,6 +182,14 @@ impl Reconciler {
                 if is_stopped_repetition(&ledger, one) {
                     exception.reason.push_str("; this was a repetition, and the destination has the file");
                 }
+                if kind == ExceptionKind::DeliveredAgain
+                    && one.is_delivered()
+                    && ledger.repeats_only_other_site(one, row.id)
+                {
+                    exception.reason = "the file had reached this server through another site; \
+                        the receiver has it twice if both lead to the same folder"
+                        .to_owned();
+                }
                 if kind == ExceptionKind::DeliveredAgain && ledger.repeats_only_vouched_copies(one) {
                     exception.reason.push_str(
                         "; only a person had confirmed the earlier delivery, so this may be the receiver's first copy",

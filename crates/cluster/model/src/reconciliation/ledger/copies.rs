@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{FileLedger, ReceiverCopy};
+use crate::ids::TransferId;
 use crate::reconciliation::addressee::Addressee;
 use crate::reconciliation::fact::{Affected, Decider, DeliveryPlan, Fact, FactKind, Handover, Occasion, RefusedTwin};
 use crate::reconciliation::obligation::{Discharge, Obligation};
@@ -297,6 +298,17 @@ impl<'a> FileLedger<'a> {
         let there = self.copies.iter().filter(|copy| copy.handover.destination == *one.destination);
         let mut earlier = there.take_while(|copy| self.obligations[copy.obligation] != *one).peekable();
         one.twin.is_none() && earlier.peek().is_some() && earlier.all(|copy| copy.is_vouched)
+    }
+
+    /// Whether the file repeats only a copy at another site, which the gate cannot always tell from one in another folder.
+    pub(in crate::reconciliation) fn repeats_only_other_site(&self, one: &Obligation<'a>, file: TransferId) -> bool {
+        let first = self.copies.iter().find(|copy| copy.handover.destination == *one.destination);
+        one.twin == Some(file)
+            && matches!(one.destination, Addressee::Site(_))
+            && first.is_some_and(|copy| self.obligations[copy.obligation] == *one)
+            && self.copies.iter().any(|copy| {
+                matches!(copy.handover.destination, Addressee::Site(_)) && copy.handover.destination != *one.destination
+            })
     }
 
     /// Stops counting a twin that came before all copies of this file.
