@@ -81,7 +81,9 @@ impl World {
         let mut events = self.events().filter(is_meant).peekable();
         if events.peek().is_none() {
             let Some(row) = self.row_of(file) else {
-                return self.ledger.file(file).is_erased;
+                // A rejection at one site outlasts a new submission at the other.
+                let known = self.ledger.file(file);
+                return known.is_erased || known.bars.contains(&Rule::NoRejectedFile);
             };
             return row.state.is_failure()
                 || row.standing().state.is_failure()
@@ -91,12 +93,15 @@ impl World {
             || self.awaits_run_after_decision(file, receiver)
     }
 
-    /// The row shows that the receiver lacks the file. The next run takes it when a person has dealt with the rest of this one.
+    /// The row, if it is kept, shows that the receiver lacks the file. The next run takes it when a person has dealt with the rest of this one.
     fn awaits_run_after_decision(&self, file: FileNumber, receiver: Receiver) -> bool {
-        let Some(row) = self.row_of(file) else { return false };
-        let mut deliveries = deliveries_of(&self.state, row).into_iter();
-        row.awaited_run().is_some()
-            && deliveries.any(|one| one.status == DeliveryStatus::GivenUp && Receiver::at(&one.destination) == receiver)
+        let shows_lack = |row: &Transfer| {
+            let mut deliveries = deliveries_of(&self.state, row).into_iter();
+            row.awaited_run().is_some()
+                && deliveries
+                    .any(|one| one.status == DeliveryStatus::GivenUp && Receiver::at(&one.destination) == receiver)
+        };
+        self.row_of(file).map_or(self.setup.flow == Flow::Batch, shows_lack)
             && self.events().any(|event| needs_person(event) && self.files_of(event).contains(&file))
     }
 

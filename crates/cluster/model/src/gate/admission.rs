@@ -11,6 +11,7 @@ use super::flights::{Flight, FlightKey, begin_flight, land_at_once, leave_out};
 use super::passage::{Departure, Passage, Recipient};
 use super::ruling::Ruling;
 use super::share_entries::departures_to_shares;
+use super::shared_uploads::lift_bar_of_passed_checks;
 use super::standing::Bar;
 use crate::holds::{self, HoldRequest};
 use crate::outcome::Outcome;
@@ -38,6 +39,9 @@ impl DeliveryPermit {
 
     /// Records deliveries that the command itself carries out.
     pub(crate) fn deliver(self, state: &mut State, event: &EventRecord) {
+        if !self.0.is_empty() && !state.partners.groups().is_empty() {
+            lift_bar_of_passed_checks(state, event);
+        }
         land_at_once(state, event, self.0);
     }
 }

@@ -68,13 +68,17 @@ fn has_passed_checks(state: &State, run: EventId) -> bool {
     !steps.skip(state.runs.open_step(run) as usize).any(Step::is_check)
 }
 
-/// Call this whenever the run may have passed its last check.
-pub(crate) fn note_readable_upload(state: &mut State, event: &EventRecord) {
-    let Some(own) = awaiting_readers(state, event) else { return };
-    // A resubmitted file keeps its bar until the run ends, by when the cut-off may have passed.
+/// A resubmitted file would otherwise stay unreadable until its run ends, by when the cut-off may have passed.
+pub(super) fn lift_bar_of_passed_checks(state: &mut State, event: &EventRecord) {
     if has_passed_checks(state, event.id) {
         super::note_checks(state, event, u32::MAX);
     }
+}
+
+/// Call this whenever the run may have passed its last check.
+pub(crate) fn note_readable_upload(state: &mut State, event: &EventRecord) {
+    let Some(own) = awaiting_readers(state, event) else { return };
+    lift_bar_of_passed_checks(state, event);
     let found = find_in_share(state, event, own).filter(|(file, ..)| !is_withheld_from_others(state, file, None));
     // A restore of late files ends the run before it removes a file that the old site has overwritten or continued.
     let is_gone = state.transfer(own.transfer).is_some_and(|row| row.mark().is_some() || row.continued_by().is_some());

@@ -4,7 +4,7 @@ use super::{LATE_FILES, PATH, PROMOTE, SAVE, TRUST, twin, twin_with_other_name, 
 use crate::action::Action::{Administrator, AllSites, ClockJumps, NodeDies, Operator, Partner, Site, Work, WorkPartly};
 use crate::action::OperatorAction::{All, Disable, One, ReplaceSender, Request, Resend, Resubmit, RunSchedule};
 use crate::action::{
-    Action, Administration, Condition, PartnerAction, Recovery, Target, Upload, Verb, Waiver, Way, WayBack,
+    Action, Administration, Condition, FileNumber, PartnerAction, Recovery, Target, Upload, Verb, Waiver, Way, WayBack,
 };
 use crate::flows::Sender::North;
 use crate::flows::{Flow, Receiver};
@@ -335,4 +335,53 @@ fn late_files_do_not_share_an_upload_whose_account_the_old_site_has_replaced() {
     for has_lowest_limits in [false, true] {
         check(Setup { has_lowest_limits, ..plain(Flow::SharedUploads) }, &[&old[..], &new].concat());
     }
+}
+
+fn upload(file: FileNumber, path: &'static str, contents: u8, way: Way) -> Action {
+    Partner(PartnerAction::Upload(Upload { file, sender: North, path, contents, way }))
+}
+
+fn with_lowest_limits(flow: Flow) -> Setup {
+    Setup { has_lowest_limits: true, ..plain(flow) }
+}
+
+#[test]
+fn the_shared_copy_of_a_resubmitted_file_is_readable_at_once() {
+    let resubmitted = [twin(1), Operator(One(Verb::Cancel, Target::Run(1))), Operator(Resubmit(1))];
+    let stalled = [WorkPartly { on: Target::Run(1), moves: 3 }, Action::HoursPass(8)];
+    check(plain(Flow::SharedCopies), &[&resubmitted[..], &stalled].concat());
+}
+
+#[test]
+fn late_files_do_not_share_a_file_again_that_only_the_new_site_has_judged() {
+    let common = [upload(1, PATH, 3, Way::Direct), upload(2, PATH, 1, Way::Joined), SAVE, PROMOTE];
+    let read = [Work, Operator(One(Verb::Release, Target::Run(2))), WorkPartly { on: Target::Run(2), moves: 6 }];
+    let overwritten = [twin(3), LATE_FILES_WITHOUT_BASE];
+    check(with_lowest_limits(Flow::SharedUploads), &[&common[..], &read, &overwritten].concat());
+}
+
+#[test]
+fn a_late_file_without_a_row_does_not_come_back_without_its_failed_run() {
+    let first = [SAVE, twin(1), Site(Receiver::Host, Condition::Refusing), Work];
+    let second =
+        [back_by(WayBack::Restore, Waiver::Guards), SAVE, upload(2, "check/a_7_x", 2, Way::Direct), LATE_FILES];
+    let mut world = after(with_lowest_limits(Flow::OneSite), &[&first[..], &second, &[PROMOTE, LATE_FILES]].concat());
+    assert!(world.past.omitted.contains(&world.ledger.file(1).transfer));
+    world.finish();
+    assert_eq!(world.ledger.violations, []);
+}
+
+#[test]
+fn a_released_twin_is_delivered_after_its_batch_has_ended_over_the_withdrawn_one() {
+    let twins = [twin_with_other_name(1), twin(2), Work, Operator(All(Verb::Release)), Work];
+    let batch = [Operator(RunSchedule(North)), upload(3, "check/a_7_x", 3, Way::Direct), Work];
+    let decisions = [
+        Operator(One(Verb::Replace, Target::Delivery(2, Receiver::Host))),
+        Work,
+        Operator(One(Verb::Release, Target::Delivery(2, Receiver::Warehouse))),
+    ];
+    let mut world = after(with_lowest_limits(Flow::Batch), &[&twins[..], &batch, &decisions].concat());
+    world.finish();
+    assert_eq!(world.ledger.violations, []);
+    assert_eq!(world.ledger.arrivals, Receiver::SITES.map(|site| (site, 2)));
 }

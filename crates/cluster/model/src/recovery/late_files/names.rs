@@ -217,7 +217,8 @@ impl<'a> Names<'a> {
             }
         }
         if outdated.is_none() && sites.new.entry(owner, path.as_str()).is_some() {
-            let is_payment = sites.old.state.gate.is_guarded(file.identity()) || file.is_imported();
+            let is_guarded = |site: &State| site.gate.is_guarded(file.identity());
+            let is_payment = is_guarded(&sites.old.state) || is_guarded(sites.new) || file.is_imported();
             if is_payment && sites.old.state.share_around(owner, path).is_some() {
                 return Err(Omission::NameTakenInShare { owner: (*owner).clone(), path: path.clone() });
             }

@@ -6,6 +6,7 @@ use super::old_site::{NamedPlaces, OldSiteState, RunsOfTransfers, own_file};
 use super::omission::Omission;
 use super::receivers::FormerReceiver;
 use super::runs::RunMerge;
+use super::tables::LateKey;
 use crate::files::FileRecord;
 use crate::ids::{EventId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
@@ -112,6 +113,13 @@ impl<'a> Sites<'a> {
         let lacks_run = |own: &Transfer| own.event < old_row.event || self.lacks_earlier_run(own, old_row);
         old_row.is_restored_after(self.old.promotion.left_ms)
             && self.new.transfers.get(&old_row.id).is_none_or(lacks_run)
+    }
+
+    /// Like [`Self::is_restored_late`], for a transfer whose row the old site has lost, and whose run is still open there.
+    pub(super) fn lacks_restored_run(&self, transfer: TransferId) -> bool {
+        let is_missing = |id: &EventId| !self.is_late_event(*id) && !self.new.queue.events().contains(id);
+        self.old.state.recovery.late.restored.contains(&LateKey::Transfer(transfer))
+            && self.old.runs.get(transfer).iter().any(is_missing)
     }
 
     /// Whether a run with a number from before the parting is open at the old site, and has never had the file here.

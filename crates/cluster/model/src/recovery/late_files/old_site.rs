@@ -137,7 +137,11 @@ impl OldSiteState {
         if let Some(base) = &self.base {
             return own_file(base, owner, path).is_none_or(|former| former.blob != file.blob);
         }
-        file.arrived_ms > self.promotion.left_ms
+        // A file that replaces another can be dated ahead of the cluster's time.
+        let is_old_upload = self.state.transfers.get(&file.transfer).is_some_and(|row| {
+            row.blob == file.blob && row.account == *owner && row.path == *path && !self.has_late_record(row)
+        });
+        (file.arrived_ms > self.promotion.left_ms && !is_old_upload)
             || self.finally_named.contains(&file.transfer)
             || self.named.cover(owner, path)
     }

@@ -107,6 +107,10 @@ impl Planner<'_> {
             self.check_same_name(row)?;
         }
         let names = self.names.effects(sites, id, successor.is_some(), self.keeps_both)?;
+        let places_file = names.effects.iter().any(|effect| matches!(effect, LateEffect::Place(_)));
+        if old_row.is_none() && places_file && sites.lacks_restored_run(id) {
+            return Err(Omission::RestoredLate);
+        }
         let mut effects = Vec::new();
         let mut remarks = names.remarks;
         let is_own = |event: &EventId, state: &State| {
