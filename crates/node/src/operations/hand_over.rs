@@ -12,9 +12,12 @@ use super::Operations;
 const LAG_MAX: u64 = 1_000;
 /// A hand-over takes milliseconds, so it has failed if it takes this long.
 const DEADLINE: Duration = Duration::from_secs(3);
+/// How long a new primary waits for the first answers of the other nodes.
+const FIRST_ANSWERS: Duration = Duration::from_secs(1);
 
 impl Operations {
     pub(super) async fn hand_over(&self, to: Option<NodeId>) -> Result<NodeAnswer, NodeProblem> {
+        drop(tokio::time::timeout(FIRST_ANSWERS, self.has_heard_voters()).await);
         let status = self.consensus.status();
         if status.role != Role::Primary {
             return Err(
@@ -53,6 +56,22 @@ impl Operations {
         tracing::info!(%to, took_ms, "the primary role was handed over");
         Ok(NodeAnswer::HandedOver { from: self.node, to, took_ms })
     }
+
+    /// Waits until the progress of each running voter is known.
+    async fn has_heard_voters(&self) {
+        let mut changes = self.consensus.watch_status();
+        loop {
+            let status = self.consensus.status();
+            let state = self.consensus.view().state.clone();
+            let is_unheard = |node: &NodeId| {
+                state.members.get(node).is_some_and(|member| member.is_up())
+                    && status.peers.get(node).is_some_and(|peer| peer.matched_index.is_none())
+            };
+            if !status.voters.keys().any(is_unheard) || !changes.changed().await {
+                return;
+            }
+        }
+    }
 }
 
 /// Whether a node can become the primary now.
@@ -75,7 +94,9 @@ fn may_lead(to: NodeId, own: NodeId, status: &Status, state: &State) -> Result<(
         )));
     }
     let last = status.last_log_index.unwrap_or(0);
-    let has = status.peers.get(&to).and_then(|peer| peer.matched_index).unwrap_or(0);
+    let Some(has) = status.peers.get(&to).and_then(|peer| peer.matched_index) else {
+        return Err(NodeProblem::unavailable(format!("node {to} has not answered the primary")).remedy("try again"));
+    };
     if has + LAG_MAX < last {
         let detail = format!("node {to} is {} entries behind", last - has);
         return Err(NodeProblem::wrong_state(detail).remedy("wait until it has caught up: flotilla status"));

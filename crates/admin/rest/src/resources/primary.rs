@@ -85,8 +85,10 @@ pub async fn hand_over(
     let attempt = async |node: NodeId| {
         let answer = admin.ask(node, NodeRequest::HandOver { to: request.to }).await;
         // Wait until this node follows the new primary.
-        admin.latest_view().await;
-        Attempt { answer, primary: admin.parts().facts.status().consensus.primary }
+        let state = admin.latest_view().await.state;
+        let primary = admin.parts().facts.status().consensus.primary;
+        let is_witness = primary.and_then(|node| state.members.get(&node)).is_some_and(|member| !member.is_full());
+        Attempt { answer, primary, is_witness }
     };
     Ok(web::Json(persist(primary, request.to, attempt).await?))
 }
@@ -95,6 +97,8 @@ struct Attempt {
     answer: Result<NodeAnswer, ApiError>,
     /// The primary after the attempt.
     primary: Option<NodeId>,
+    /// That node is the primary only until a full one can take over.
+    is_witness: bool,
 }
 
 /// A busy successor can miss its turn of half a second. Any node may win the election that follows, and is then asked again.
@@ -108,9 +112,12 @@ async fn persist(
     let mut attempts = 0;
     loop {
         attempts += 1;
-        let Attempt { answer, primary } = attempt(asked).await;
+        let Attempt { answer, primary, is_witness } = attempt(asked).await;
         let total_ms = begun.elapsed().as_millis() as u64;
         let error = match answer {
+            Ok(NodeAnswer::HandedOver { to, .. }) if to == from => {
+                ApiError::new(Code::Unavailable, format!("the role has returned to node {from}")).remedy("try again")
+            }
             Ok(NodeAnswer::HandedOver { to, took_ms, .. }) => {
                 return Ok(HandOverAnswer { from, to, took_ms: if attempts == 1 { took_ms } else { total_ms } });
             }
@@ -118,26 +125,33 @@ async fn persist(
             Err(error) => error,
         };
         match primary.filter(|_| matches!(error.code, Code::OutcomeUnknown | Code::Unavailable)) {
-            Some(to) if to != from && wanted.is_none_or(|wanted| wanted == to) => {
+            Some(to) if to != from && !is_witness && wanted.is_none_or(|wanted| wanted == to) => {
                 return Ok(HandOverAnswer { from, to, took_ms: total_ms });
             }
             Some(next) if attempts < ATTEMPTS_MAX => asked = next,
-            _ => return Err(error),
+            _ => return Err(with_new_primary(error, primary.filter(|node| *node != from))),
         }
     }
+}
+
+fn with_new_primary(mut error: ApiError, primary: Option<NodeId>) -> ApiError {
+    if let Some(node) = primary {
+        error.detail = format!("{}; the role has passed to node {node}", error.detail);
+    }
+    error
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Node 1 begins as the primary. `winners` has the result of each election. Returns the new primary, and the nodes that were asked.
+    /// Node 1 begins as the primary, and node 4 is a witness. `winners` has the result of each election. Returns the new primary, and the nodes that were asked.
     async fn after_elections(wanted: Option<u64>, failure: Code, winners: &[u64]) -> (Option<u64>, Vec<u64>) {
         let mut asked = Vec::new();
         let attempt = async |node: NodeId| {
             let to = NodeId(winners[asked.len()]);
             asked.push(node.0);
-            Attempt { answer: Err(ApiError::new(failure, "too slow")), primary: Some(to) }
+            Attempt { answer: Err(ApiError::new(failure, "too slow")), primary: Some(to), is_witness: to.0 == 4 }
         };
         let answer = persist(NodeId(1), wanted.map(NodeId), attempt).await;
         (answer.ok().map(|answer| answer.to.0), asked)
@@ -147,6 +161,7 @@ mod tests {
     async fn a_failed_hand_over_is_repeated_by_the_winner_of_the_election() {
         assert_eq!(after_elections(Some(3), Code::OutcomeUnknown, &[1, 2, 3]).await, (Some(3), vec![1, 1, 2]));
         assert_eq!(after_elections(None, Code::OutcomeUnknown, &[1, 2]).await, (Some(2), vec![1, 1]));
+        assert_eq!(after_elections(None, Code::OutcomeUnknown, &[4, 2]).await, (Some(2), vec![1, 4]));
         assert_eq!(after_elections(Some(3), Code::OutcomeUnknown, &[1, 1, 1]).await, (None, vec![1, 1, 1]));
     }
 
