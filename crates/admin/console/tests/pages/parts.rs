@@ -173,6 +173,20 @@ async fn page_after_loss_of(lost: &str) -> String {
 }
 
 #[actix_web::test]
+async fn a_site_is_not_green_while_one_of_its_parts_waits() {
+    let harness = distributed().await;
+    send(&harness, "ann", "erp");
+    send(&harness, "bob", "bank");
+    let root = Console::of(&harness, "root").await;
+    let page = root.read(FILE_PAGE).await;
+    assert_eq!(page.matches("pill busy\">delivered, parts waiting<").count(), 1, "{page}");
+
+    send(&harness, "cy", "bank");
+    assert!(!root.read(FILE_PAGE).await.contains("parts waiting"));
+    harness.stop().await;
+}
+
+#[actix_web::test]
 async fn a_site_is_not_green_if_a_part_has_missed_its_schedule() {
     let page = page_after_loss_of("in/fee.xml").await;
     assert!(page.contains("pill warn\">partly delivered<") && !page.contains("pill ok\">delivered"), "{page}");

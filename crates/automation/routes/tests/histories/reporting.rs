@@ -81,9 +81,7 @@ impl World {
         let mut events = self.events().filter(is_meant).peekable();
         if events.peek().is_none() {
             let Some(row) = self.row_of(file) else {
-                // A rejection at one site outlasts a new submission at the other.
-                let known = self.ledger.file(file);
-                return known.is_erased || known.bars.contains(&Rule::NoRejectedFile);
+                return self.ledger.file(file).is_erased;
             };
             return row.state.is_failure()
                 || row.standing().state.is_failure()

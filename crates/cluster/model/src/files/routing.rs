@@ -163,10 +163,20 @@ fn routing_of_new_name(
         Some(Undelivered::AwaitsRun { .. }) => awaits_run,
         _ => false,
     };
-    if changes_nothing {
+    if changes_nothing || (awaits_run && plan.route.is_none() && waits_under_other_name(state, row, from)) {
         return Ok(Routing::None);
     }
     Ok(Routing::FinalName { from: from.clone(), plan })
+}
+
+/// Whether a run is still going to find the upload, because only a copy of it is renamed.
+fn waits_under_other_name(state: &State, row: &Transfer, renamed: &FilePath) -> bool {
+    let mut names = row.names().iter().map(|name| &name.path).chain([&row.path]).filter(|path| *path != renamed);
+    state.formats().has(crate::Feature::BalancedDays)
+        && names.any(|path| {
+            state.file(&row.account, path).is_some_and(|file| file.blob == row.blob)
+                && wait_for_run(state, &row.account, path).is_some()
+        })
 }
 
 /// Lets the transfer `next` take over the wait of the upload that it continues.
@@ -228,6 +238,7 @@ fn begin_transfer(
 fn name_finally(state: &mut State, arrival: &Arrival<'_>, from: &FilePath, plan: RoutePlan) -> Option<EventId> {
     let id = arrival.file.transfer;
     let (origin, scan) = state.transfers.get(&id).map(|row| (row.node, row.event))?;
+    let was_awaited = state.transfers.get(&id).is_some_and(|row| row.awaited_run().is_some());
     let start = queue::EventStart::immediate(origin);
     let event = plan.route.map(|(route, lane)| announce_arrival(state, arrival, route, &lane, start));
     state.transfers.change(id, |row| {
@@ -239,7 +250,7 @@ fn name_finally(state: &mut State, arrival: &Arrival<'_>, from: &FilePath, plan:
             row.ended_ms = None;
         }
     });
-    crate::reconciliation::note_final_name(state, id, event);
+    crate::reconciliation::note_final_name(state, id, event, was_awaited);
     // A file without a route may have an event that only scans it. The new event begins with the same scan.
     if let Some(scan) = scan.and_then(|scan| state.queue.events().get(&scan)).filter(|_| event.is_some()) {
         let is_leased = matches!(scan.state, EventState::Leased(_));

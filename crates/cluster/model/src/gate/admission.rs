@@ -39,6 +39,7 @@ impl DeliveryPermit {
 
     /// Records deliveries that the command itself carries out.
     pub(crate) fn deliver(self, state: &mut State, event: &EventRecord) {
+        // Only groups have shared folders, where a bar hides a file that has been delivered.
         if !self.0.is_empty() && !state.partners.groups().is_empty() {
             lift_bar_of_passed_checks(state, event);
         }

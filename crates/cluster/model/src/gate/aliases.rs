@@ -9,6 +9,7 @@ use super::objection::Objection;
 use super::passage::{Passage, Recipient};
 use super::portion::Portion;
 use super::ruling::Judge;
+use super::target_folder::TargetFolder;
 use crate::formats::Feature;
 use crate::ids::TransferId;
 use crate::names::IntegrationName;
@@ -81,6 +82,12 @@ pub(super) fn site_of<'a>(state: &'a State, recipient: &Recipient) -> Option<&'a
     state.integrations.get(&IntegrationName::parse(name).ok()?).filter(|row| row.kind == Integration::SITE)
 }
 
+/// The user with which a site logs in, in lower case.
+pub(super) fn user_of(state: &State, recipient: &Recipient) -> Option<String> {
+    let all: Value = serde_json::from_str(&site_of(state, recipient)?.settings).ok()?;
+    all["site"]["user"].as_str().map(str::to_lowercase)
+}
+
 /// Most sites differ in their addresses, which spares parsing their settings.
 fn share_location(one: &Integration, other: &Integration) -> bool {
     !addresses_of(one).is_disjoint(&addresses_of(other))
@@ -119,6 +126,11 @@ impl Passage<'_> {
         self.folders_at(one).is_disjoint(&self.folders_at(other))
     }
 
+    /// Whether the other site has another address on the same server, from which it may reach this step's folder.
+    fn overlaps(&self, other: &Recipient, recipient: &Recipient) -> bool {
+        other != recipient && self.may_reach(recipient, other, Some(&TargetFolder::any()))
+    }
+
     /// The records of the guarded file and its twins at other sites for the recipient's folder, each with the copies that count.
     fn copies_at_aliases(&self, file: TransferId, recipient: &Recipient) -> Vec<(&DeliveryKey, u32)> {
         let Self { state, run, .. } = *self;
@@ -130,10 +142,13 @@ impl Passage<'_> {
             let records: Vec<_> = state.gate.records_of(other).collect();
             for at_site in records.chunk_by(|(one, _), (next, _)| one.recipient == next.recipient) {
                 let site = &at_site[0].0.recipient;
-                if !are_aliases(state, site, recipient) {
+                let is_alias = are_aliases(state, site, recipient);
+                // The records name no folder. A later run that selects the file may bring it to another one on purpose.
+                let is_twin_or_resubmitted = other != file || run.file().is_some_and(|own| own.transfer == file);
+                if !(is_alias || (is_twin_or_resubmitted && self.overlaps(site, recipient))) {
                     continue;
                 }
-                let is_intended = other == file && self.separates(site, recipient);
+                let is_intended = other == file && (!is_alias || self.separates(site, recipient));
                 let times =
                     |record: &DeliveryRecord| if is_intended { record.times_before(run.id) } else { record.times };
                 copies.extend(at_site.iter().map(|(key, record)| (*key, times(record))));
@@ -186,7 +201,8 @@ impl Judge<'_> {
         for other in state.gate.twins_of(file).into_iter().chain([file]) {
             for (key, flight) in state.gate.flights_of_file(other).filter(|(key, _)| key.event != event.id) {
                 if let Some(first) = flight.records.first()
-                    && are_aliases(state, &first.recipient, recipient)
+                    && (are_aliases(state, &first.recipient, recipient)
+                        || (other != file && passage.overlaps(&first.recipient, recipient)))
                 {
                     let task = format!("to finish the delivery of {} to the same folder", other.in_words());
                     self.wait_for(key.event, &task);

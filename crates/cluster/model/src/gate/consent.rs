@@ -218,6 +218,10 @@ fn fate_in_words(state: &State, file: TransferId, event: &EventRecord) -> BTreeS
     let has_parts = state.gate.standings.get(&file).is_some_and(|row| row.has_parts);
     let is_split = state.gate.standings.get(&file).is_some_and(|row| row.is_split);
     for (key, record) in state.gate.records_of(file) {
+        if record.is_withheld {
+            lines.insert(format!("{} was put into a shared folder, and has not been readable yet", file.in_words()));
+            continue;
+        }
         let part =
             if has_parts && record.end != Some(RunEnd::Completed) { "some, but perhaps not all, of " } else { "" };
         let verb = if record.end == Some(RunEnd::InDoubt) { "may have been" } else { "was" };

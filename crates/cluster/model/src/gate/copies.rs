@@ -70,6 +70,9 @@ pub(super) struct DeliveryRecord {
     /// Only of such a step, or of a file without a guard.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) folder: Option<TargetFolder>,
+    /// The file has entered a shared folder before its checks, and has not been readable yet.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) is_withheld: bool,
 }
 
 impl Hash for DeliveryRecord {
@@ -80,6 +83,9 @@ impl Hash for DeliveryRecord {
         }
         if let Some(folder) = &self.folder {
             folder.hash(hasher);
+        }
+        if self.is_withheld {
+            "withheld".hash(hasher);
         }
     }
 }
@@ -105,7 +111,7 @@ pub(super) struct ScheduledWork {
 impl DeliveryRecord {
     /// One delivery by a normal step, without a schedule.
     pub(super) fn once(run: EventId, step: u32, end: Option<RunEnd>) -> Self {
-        Self { times: 1, run, step, schedule: None, end, is_fallback: false, folder: None }
+        Self { times: 1, run, step, schedule: None, end, is_fallback: false, folder: None, is_withheld: false }
     }
 
     /// The delivery of one of the event's files.
@@ -162,7 +168,10 @@ impl Gate {
     }
 
     pub(super) fn add_delivery(&mut self, key: DeliveryKey, mut record: DeliveryRecord) {
-        record.times += self.deliveries.get(&key).map_or(0, |former| former.times);
+        if let Some(former) = self.deliveries.get(&key) {
+            record.times += former.times;
+            record.is_withheld = former.is_withheld;
+        }
         self.deliveries.insert(key, record);
     }
 
@@ -310,6 +319,12 @@ pub(crate) fn repeats_other_part(
     }
     let Some(passage) = Passage::of(state, event, step) else { return false };
     recipient_at(destination, passage.step).is_some_and(|to| passage.repeats_other_part(position, file, &to))
+}
+
+/// Whether the file has deliveries on record, but none at this site.
+pub(crate) fn has_only_other_sites(state: &State, file: TransferId, destination: &Addressee) -> bool {
+    let Addressee::Site(name) = destination else { return false };
+    state.gate.has_records(file) && state.gate.records_at(file, &Recipient::Site(name.clone())).next().is_none()
 }
 
 /// A twin of the file that the destination of this step has got, or may have got.

@@ -14,6 +14,7 @@ use super::places::{SitePlace, note_version};
 use super::served_folders::is_redirected;
 use super::share_entries::repeated_file;
 use super::standing::{is_shared, track};
+use super::withheld_copies::withhold_copy;
 use crate::ids::{EventId, Sha256, TransferId};
 use crate::indexed_table::IndexedRow;
 use crate::named::is_default;
@@ -212,6 +213,9 @@ pub(super) fn land_at_once(state: &mut State, event: &EventRecord, flights: Vec<
     let mut seen = BTreeSet::new();
     for (step, key) in shared {
         let earlier = repeated_file(state, event, &key);
+        if earlier.is_none() && withhold_copy(state, event, step, &key) {
+            continue;
+        }
         if seen.insert((key.file, earlier.is_some())) {
             crate::reconciliation::note_shared_copy(state, event, step, key.file, earlier);
         }

@@ -250,6 +250,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
         shared_by_sender,
         parts,
         awaited_names,
+        missed_destinations,
         portions,
         packed,
         doubled,
@@ -273,6 +274,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
     own.lookalikes.extend(lookalikes);
     own.shared_by_sender.extend(shared_by_sender);
     own.awaited_names = awaited_names.into_iter().chain(own.awaited_names).collect();
+    own.missed_destinations = missed_destinations.into_iter().chain(own.missed_destinations).collect();
     for (contents, fate) in parts {
         own.parts.entry(contents).and_modify(|own| *own = fate.max(*own)).or_insert(fate);
     }

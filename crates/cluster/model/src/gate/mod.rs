@@ -18,9 +18,11 @@
 //! | `share_entries` | steps that deliver by writing into a shared folder |
 //! | `sender_entries` | moves and copies into a shared folder by the sender itself |
 //! | `shared_uploads` | guarded uploads that are delivered by becoming readable |
+//! | `withheld_copies` | copies that enter a shared folder before their checks |
 //! | `shares` | twins that other accounts may have downloaded |
 //! | `later_runs` | files that await a schedule which shares them, or their shared folder's owner |
 //! | `parts`, `part_runs` | the parts of an archive that such runs, or downloads, take one by one |
+//! | `missed_destinations` | where the lost parts should have gone |
 //! | `portion`, `lineage`, `part_copies` | the share of a file that a step's result stands for, and its deliveries |
 //! | `repeated_results` | results of a file without a guard that a resubmission has made again |
 //! | `other_runs` | files that several runs have at the same time |
@@ -59,6 +61,7 @@ mod later_runs;
 mod lineage;
 mod lost_originals;
 mod lost_periods;
+mod missed_destinations;
 mod objection;
 mod old_fetches;
 mod other_runs;
@@ -86,6 +89,7 @@ mod standing;
 mod target_folder;
 mod uploads;
 mod verdicts;
+mod withheld_copies;
 
 use crate::correction::Correction;
 use crate::ids::{Sha256, TransferId};
@@ -110,8 +114,8 @@ pub(crate) use consent::{
 };
 pub(crate) use continuations::{GrowingFile, note_detour};
 pub(crate) use copies::{
-    RefusedCopy, delivered_twin, end_run, has_delivered_all, has_finished_last_send, lacks_only_report,
-    note_late_confirmation, note_late_refusal, only_twin_at, proves_absence, repeats_other_part,
+    RefusedCopy, delivered_twin, end_run, has_delivered_all, has_finished_last_send, has_only_other_sites,
+    lacks_only_report, note_late_confirmation, note_late_refusal, only_twin_at, proves_absence, repeats_other_part,
 };
 pub use downloads::depends_on_download;
 pub(crate) use downloads::{check_large_folder, follow_download, is_read_back, note_filing};
@@ -163,6 +167,7 @@ pub(crate) use verdicts::{
     checks_of, is_only_doubted, is_withheld, note_cancellation, note_checks, note_guard, note_guest_file,
     note_lost_name, note_resubmission, note_unchecked_name, reopened_file, withdraw_file, withdraw_folder,
 };
+pub(crate) use withheld_copies::{CopySearch, note_readable_copies, stopped_copy, was_readable_in_share};
 
 /// The standings of files and their deliveries.
 #[derive(Clone, Default)]

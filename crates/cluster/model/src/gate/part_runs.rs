@@ -112,15 +112,13 @@ fn return_unsent_parts(state: &mut State, event: &EventRecord, files: &[Transfer
     unsent.into_iter().for_each(|(file, fates)| state.gate.set_fates(file, &fates));
 }
 
-/// Forgets the parts that no schedule selects, and keeps names only for the awaited and the lost parts.
+/// Forgets the parts that no schedule selects, and keeps names only for the awaited parts.
 fn forget_unawaited_parts(state: &mut State, file: TransferId) {
     let Some(row) = state.gate.standings.get(&file) else { return };
     let mut names = row.awaited_names.clone();
-    names.retain(|blob, _| matches!(row.parts.get(blob), Some(PartFate::Awaited | PartFate::Lost)));
+    names.retain(|blob, _| row.parts.get(blob) == Some(&PartFate::Awaited));
     let is_unawaited = |(blob, (account, path)): &(&BlobId, &(AccountName, FilePath))| {
-        row.parts.get(blob) == Some(&PartFate::Awaited)
-            && runs::is_in_folder(state, account, path, **blob)
-            && !is_awaited_by_owner(state, account, path, file)
+        runs::is_in_folder(state, account, path, **blob) && !is_awaited_by_owner(state, account, path, file)
     };
     let unawaited: BTreeSet<BlobId> = names.iter().filter(is_unawaited).map(|(blob, _)| *blob).collect();
     names.retain(|blob, _| !unawaited.contains(blob));

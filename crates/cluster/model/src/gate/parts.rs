@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Gate;
 use super::later_runs::{awaits_owner, awaits_staging, has_gone_beyond_shares, is_awaited_at};
+use super::missed_destinations::note_missed_destinations;
 use crate::files::FileRecord;
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
@@ -54,13 +55,7 @@ impl Gate {
         self.parts_of(file).next().is_some()
     }
 
-    /// For each lost part, the name under which a run was going to take it, if that is known.
-    pub(crate) fn names_of_lost_parts(&self, file: TransferId) -> Vec<Option<&(AccountName, FilePath)>> {
-        let lost = self.parts_of(file).filter(|(_, fate)| *fate == PartFate::Lost);
-        lost.map(|(blob, _)| self.standings.get(&file)?.awaited_names.get(&blob)).collect()
-    }
-
-    /// The names under which later runs await parts of the file, or did so until the parts were lost.
+    /// The names under which later runs await parts of the file.
     pub(crate) fn names_of_parts(&self, file: TransferId) -> impl Iterator<Item = &(AccountName, FilePath)> {
         self.standings.get(&file).into_iter().flat_map(|row| row.awaited_names.values())
     }
@@ -157,6 +152,7 @@ fn has_unsettled_part(state: &State, file: TransferId) -> bool {
 
 /// Gives the file the mark that its lost parts call for, unless its present mark has another cause.
 pub(super) fn update_mark(state: &mut State, file: TransferId) {
+    note_missed_destinations(state, file);
     let row = state.transfer(file);
     let present = row.and_then(|row| row.mark()).cloned();
     let is_free = present.is_none() || row.is_some_and(|row| row.awaited_run().is_some());
@@ -216,9 +212,8 @@ pub(super) fn hands_files_over(route: &Route) -> bool {
 /// Whether parts still lie where a run was going to take them, although none is set up for that any more.
 pub(crate) fn have_parts_lost_schedule(state: &State, file: TransferId) -> bool {
     let names = state.gate.standings.get(&file).into_iter().flat_map(|row| &row.awaited_names);
-    let awaited = names.filter(|(blob, _)| state.gate.fate_of(file, **blob) != Some(PartFate::Lost));
     let mut present =
-        awaited.filter(|(blob, (account, path))| runs::is_in_folder(state, account, path, **blob)).peekable();
+        names.filter(|(blob, (account, path))| runs::is_in_folder(state, account, path, **blob)).peekable();
     present.peek().is_some() && present.all(|(_, (account, path))| !is_awaited_by_owner(state, account, path, file))
 }
 

@@ -1,7 +1,7 @@
 //! Two normal steps of one route that send a file to the same folder under the same name. That is the mistake of a correction, or of a
 //! site's new address.
 
-use super::aliases::roots_on_one_server;
+use super::aliases::{roots_on_one_server, user_of};
 use super::objection::Objection;
 use super::passage::{Passage, Recipient};
 use super::ruling::Judge;
@@ -37,7 +37,8 @@ impl Passage<'_> {
         } else {
             roots_on_one_server(self.state, recipient, &other)
         };
-        roots.iter().any(|[own_root, root]| own_folder.below(own_root).is_same_as(&folder.below(root)))
+        let user = || user_of(self.state, recipient);
+        roots.iter().any(|[own_root, root]| own_folder.below(own_root).is_same_as(&folder.below(root), user))
             && name_pattern_of(self.step) == name_pattern_of(&target.step)
     }
 

@@ -33,7 +33,7 @@ impl Passage<'_> {
     }
 
     /// Whether this step, which goes to `own`, may reach that `folder` of the `other` recipient.
-    fn may_reach(&self, own: &Recipient, other: &Recipient, folder: Option<&TargetFolder>) -> bool {
+    pub(super) fn may_reach(&self, own: &Recipient, other: &Recipient, folder: Option<&TargetFolder>) -> bool {
         let roots = if own == other { vec![Default::default()] } else { roots_on_one_server(self.state, own, other) };
         roots.iter().any(|[own_root, other_root]| {
             let folders = folder.zip(self.folder_at(self.index, self.step));

@@ -186,7 +186,9 @@ pub(super) fn repeated_file(state: &State, event: &EventRecord, key: &DeliveryKe
     let gate = &state.gate;
     let had = |file: TransferId| {
         // One run may bring two twins. The older file then counts as the first.
-        gate.records_at(file, &key.recipient).any(|record| file < key.file || record.times_before(event.run_id()) > 0)
+        let mut readable =
+            gate.records_at(file, &key.recipient).filter(|record| file == key.file || !record.is_withheld);
+        readable.any(|record| file < key.file || record.times_before(event.run_id()) > 0)
     };
     let twin = gate.twins_of(key.file).into_iter().find(|twin| !gate.are_lookalikes(key.file, *twin) && had(*twin));
 

@@ -68,7 +68,7 @@ fn has_passed_checks(state: &State, run: EventId) -> bool {
     !steps.skip(state.runs.open_step(run) as usize).any(Step::is_check)
 }
 
-/// A resubmitted file would otherwise stay unreadable until its run ends, by when the cut-off may have passed.
+/// Makes a resubmitted file readable once its run has passed the checks. By the end of the run, the cut-off may have passed.
 pub(super) fn lift_bar_of_passed_checks(state: &mut State, event: &EventRecord) {
     if has_passed_checks(state, event.id) {
         super::note_checks(state, event, u32::MAX);
@@ -77,6 +77,11 @@ pub(super) fn lift_bar_of_passed_checks(state: &mut State, event: &EventRecord) 
 
 /// Call this whenever the run may have passed its last check.
 pub(crate) fn note_readable_upload(state: &mut State, event: &EventRecord) {
+    let is_withheld = |own: &FileSubject| super::withheld_copies::has_withheld_copy(state, own.transfer);
+    if !state.partners.groups().is_empty() && event.file().is_some_and(is_withheld) {
+        lift_bar_of_passed_checks(state, event);
+    }
+    super::withheld_copies::note_readable_copies(state, event);
     let Some(own) = awaiting_readers(state, event) else { return };
     lift_bar_of_passed_checks(state, event);
     let found = find_in_share(state, event, own).filter(|(file, ..)| !is_withheld_from_others(state, file, None));

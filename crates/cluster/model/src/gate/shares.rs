@@ -294,7 +294,7 @@ pub(super) fn are_nested(state: &State, one: u64, other: u64) -> bool {
     both.is_some_and(|(one, other)| one.is_within(&other) || other.is_within(&one))
 }
 
-fn share_with_digest(state: &State, digest: u64) -> Option<OwnedPath<'_>> {
+pub(super) fn share_with_digest(state: &State, digest: u64) -> Option<OwnedPath<'_>> {
     let mut shares = state.partners.groups().values().flat_map(|row| state.settings_of_group(row).own_shared_folders());
     let share = shares.find(|share| digest_of_share(&share.owner, share.folder.as_str()) == digest)?;
     Some(OwnedPath { owner: share.owner.clone(), path: share.folder.as_str().into() })

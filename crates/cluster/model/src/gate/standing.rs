@@ -109,9 +109,12 @@ pub(super) struct Standing {
     pub(super) shared_by_sender: BTreeSet<(u64, BlobId)>,
     #[serde(skip_serializing_if = "is_default")]
     pub(super) parts: BTreeMap<BlobId, super::parts::PartFate>,
-    /// The names under which runs await parts, or did so until their loss. A change of the schedules can end such a wait.
+    /// The names under which runs await parts. A change of the schedules can end such a wait.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) awaited_names: BTreeMap<BlobId, (AccountName, FilePath)>,
+    /// The destinations that each lost part was meant for at the time of its loss.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) missed_destinations: super::missed_destinations::MissedDestinations,
     /// Contents without an entry stand for the whole file.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) portions: BTreeMap<BlobId, Vec<super::portion::Portion>>,
@@ -176,6 +179,9 @@ impl Hash for Standing {
         }
         if !self.parts.is_empty() {
             ("parts", &self.parts, &self.awaited_names).hash(hasher);
+        }
+        if !self.missed_destinations.is_empty() {
+            ("missed destinations", &self.missed_destinations).hash(hasher);
         }
         if !self.portions.is_empty() {
             ("portions", &self.portions).hash(hasher);
@@ -396,7 +402,8 @@ pub(super) fn track(state: &mut State, event: &EventRecord) -> Vec<TransferId> {
     files
 }
 
-/// Keeps the records of an abandoned run for as long as the next one could select its originals. Their results may go sooner.
+/// Keeps the records of an abandoned run for as long as the next one could select its originals. The files that the run has made of
+/// them may go sooner.
 pub(super) fn keep_with_originals(state: &mut State, run: &EventRecord) {
     for original in state.runs.originals(run) {
         let found = state.file(&run.account, &original.path).filter(|row| row.blob == original.blob);

@@ -24,6 +24,7 @@ enum Symbol<'a> {
     Placeholder(&'a str),
 }
 
+const HOME: &str = "{home}";
 const SLASH: Symbol<'static> = Symbol::Character('/');
 
 impl TargetFolder {
@@ -48,18 +49,30 @@ impl TargetFolder {
         }
     }
 
+    /// Stands for an unknown folder.
+    pub(super) fn any() -> Self {
+        Self::Path("{any}".to_owned())
+    }
+
     /// A user's home, which an address has as `/~`, may be any folder.
     pub(super) fn below(&self, root: &str) -> Self {
-        let root = root.strip_prefix("/~").map_or_else(|| root.to_owned(), |rest| format!("{{home}}{rest}"));
+        let root = root.strip_prefix("/~").map_or_else(|| root.to_owned(), |rest| format!("{HOME}{rest}"));
         match self {
             Self::Path(path) => Self::Path(format!("{}/{path}", root.to_lowercase())),
             Self::Mailboxes(_) => self.clone(),
         }
     }
 
-    /// Whether the two are the same, whatever their placeholders stand for.
-    pub(super) fn is_same_as(&self, other: &Self) -> bool {
-        matches!((self, other), (Self::Path(own), Self::Path(other)) if symbols_of(own) == symbols_of(other))
+    /// Whether the two are the same, whatever their placeholders stand for. A home counts as the top folder, or as `/home/USER`.
+    pub(super) fn is_same_as(&self, other: &Self, user: impl FnOnce() -> Option<String>) -> bool {
+        let (Self::Path(own), Self::Path(other)) = (self, other) else { return false };
+        let (rest, absolute) = match (own.strip_prefix(HOME), other.strip_prefix(HOME)) {
+            (Some(rest), None) => (rest, other),
+            (None, Some(rest)) => (rest, own),
+            _ => return symbols_of(own) == symbols_of(other),
+        };
+        let homes = [String::new()].into_iter().chain(user().map(|user| format!("/home/{user}")));
+        homes.map(|home| home + rest).any(|path| symbols_of(&path) == symbols_of(absolute))
     }
 
     /// Whether the two differ, whatever their placeholders stand for.
@@ -152,6 +165,15 @@ mod tests {
         let below = |root: &str, folder: &str| TargetFolder::Path(folder.to_owned()).below(root);
         assert!(!below("/~", "in").differs_from(&below("/in", "")));
         assert!(below("/~", "in").differs_from(&below("/~/failed", "")));
+    }
+
+    #[test]
+    fn a_home_in_its_usual_place_is_the_same_folder() {
+        let below = |root: &str, folder: &str| TargetFolder::Path(folder.to_owned()).below(root);
+        for (root, is_same) in [("/in", true), ("/home/bank/in", true), ("/archive/in", false), ("/home/all/in", false)]
+        {
+            assert_eq!(below("/~", "in").is_same_as(&below(root, ""), || Some("bank".to_owned())), is_same, "{root}");
+        }
     }
 
     #[test]

@@ -115,6 +115,7 @@ pub(crate) fn reopened_file(state: &State, event: &EventRecord) -> Option<Transf
 /// Lifts the bar of a file, as far as the checks of its new run allow.
 pub(crate) fn note_resubmission(state: &mut State, file: TransferId, route: &Route) {
     let Some(upload) = state.transfer(file).filter(|_| has_gate(state)).cloned() else { return };
+    super::withheld_copies::forget_withheld_copies(state, file);
     if route.steps.iter().any(|step| matches!(step, Step::Action { kind: ActionKind::Publish, .. })) {
         state.gate.change_standing(file, |row| {
             row.received_ms = Some(upload.stored_ms);

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use super::facts::is_awaited;
 use super::watch::watches_of;
 use crate::files::Receiver;
+use crate::gate::{self, CopySearch};
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
@@ -91,6 +92,7 @@ fn unsent_parts<'a>(state: &'a State, file: TransferId, row: Option<&'a Transfer
 
 /// Refuses to resubmit a rejected file while schedules would find the results of its first run. The resubmission lifts their bar too.
 pub(crate) fn check_no_stopped_copies(state: &State, upload: &Transfer, route: &Route) -> Result<(), Rejection> {
+    check_no_withheld_copies(state, upload)?;
     if !state.gate.is_refused(upload.id) || !state.formats().has(Feature::BalancedDays) {
         return Ok(());
     }
@@ -133,6 +135,18 @@ pub(crate) fn check_no_stopped_copies(state: &State, upload: &Transfer, route: &
     let warning =
         if repeats { ". No guard protects it, so the parts that were delivered would be sent again" } else { "" };
     Err(StoppedCopiesRemain { transfer: upload.id, remedy: remedy + warning }.into())
+}
+
+/// A copy that has entered a shared folder before the checks would become readable beside the new one.
+fn check_no_withheld_copies(state: &State, upload: &Transfer) -> Result<(), Rejection> {
+    let remedy = match gate::stopped_copy(state, upload.id) {
+        CopySearch::Found { account, path } => {
+            format!("move {path} of {account} out of its shared folder first, or upload the file again")
+        }
+        CopySearch::Unknown => "its shared folder cannot be searched for them, so upload the file again".to_owned(),
+        CopySearch::Gone => return Ok(()),
+    };
+    Err(StoppedCopiesRemain { transfer: upload.id, remedy }.into())
 }
 
 /// Whether a person has rejected or withdrawn one of the event's files, so that the gate ends its run.

@@ -140,7 +140,8 @@ pub(super) fn end_facts(
         *parts.entry(one.file.transfer).or_default() += 1;
     }
     let makes_members = is_run && event.route.steps.iter().any(Step::makes_members);
-    let is_clean_up = is_run && event.file().is_none() && event.route.only_takes_old_files();
+    let is_clean_up =
+        is_run && event.file().is_none() && (event.route.only_takes_old_files() || event.route.only_archives());
 
     let mut facts: Vec<(Vec<TransferId>, FactKind)> = Vec::new();
     let mut shared = Vec::new();

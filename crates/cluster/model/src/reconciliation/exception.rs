@@ -1,6 +1,7 @@
 //! The files that a reconciliation lists: all that were not simply delivered once.
 
 use super::addressee::Addressee;
+use super::endings::CLEARED;
 use super::fact::{ClosureKind, Decider, Occasion, WorkPhase};
 use super::obligation::{Discharge, Obligation};
 use crate::ids::TransferId;
@@ -148,6 +149,7 @@ impl Obligation<'_> {
             (Some(Discharge::Refused), _) => super::LATE_REFUSAL,
             (Some(Discharge::Unrecorded), _) => "the file's record is full",
             (Some(Discharge::Ended(_, "")), _) => "the run was ended before this delivery",
+            (Some(Discharge::Ended(_, CLEARED)), _) => "a clean-up has taken the file before this delivery",
             (Some(Discharge::Ended(_, reason)), _) => reason,
             (None, Some((_, status))) => status.reason.as_str(),
             (None, None) if self.is_handed_on => "the receiving account has the file, and has yet to deliver it",

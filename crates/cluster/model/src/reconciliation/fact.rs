@@ -68,6 +68,8 @@ pub(super) enum FactKind {
     LinkUsed,
     Trigger(Box<super::triggers::OwedTrigger>),
     FailureStepsKept(Box<super::failure_steps::KeptFailureSteps>),
+    /// The delivery repeats nothing but a copy through another site, which may have led to another folder.
+    FollowsOtherSite(Box<DeliveryId>),
 }
 
 /// A change among the parts of an archive that later runs take one by one.

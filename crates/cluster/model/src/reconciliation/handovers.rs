@@ -105,14 +105,24 @@ impl<'a> DeliveringStep<'a> {
                             || gate::is_doubled_without_guard(state, transfer, file.blob)
                             || gate::repeats_other_part(state, event, self.index, position, transfer, destination)
                     };
-                    let twin = gate::delivered_twin(state, event, self.index, position, transfer, destination)
+                    let delivered = gate::delivered_twin(state, event, self.index, position, transfer, destination);
+                    let twin = delivered
                         .or_else(|| (carried.len() > 1).then(|| state.gate.earlier_twin(transfer, is_carried))?);
                     if part.is_some() && split.insert(transfer) {
                         facts.push((vec![transfer], FactKind::Split));
                     }
+                    let id = DeliveryId { event: event.id, step: self.index, position };
+                    let is_elsewhere =
+                        |twin: TransferId| twin == transfer || gate::has_only_other_sites(state, twin, destination);
+                    if matches!(destination, Addressee::Site(_))
+                        && delivered.is_some_and(is_elsewhere)
+                        && !is_own_twin()
+                    {
+                        facts.push((vec![transfer], FactKind::FollowsOtherSite(Box::new(id))));
+                    }
                     let handover = Handover {
                         run: event.run_id(),
-                        id: DeliveryId { event: event.id, step: self.index, position },
+                        id,
                         destination: destination.clone(),
                         name: placed.map(|one| &one.file.path).or(own_name).cloned(),
                         sha256: file.sha256,

@@ -1,6 +1,6 @@
 //! The deliveries of single parts of an archive. The parts share one transfer, whose obligations do not tell them apart.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::addressee::Addressee;
 use super::fact::{FactKind, Handover, Occasion};
@@ -91,18 +91,13 @@ impl State {
         }
     }
 
-    /// The destinations that the file's lost parts were meant for. `Undecided` stands for any.
-    pub fn destinations_of_lost_parts(&self, file: TransferId) -> BTreeSet<Addressee> {
-        let mut destinations = BTreeSet::new();
-        for name in self.gate.names_of_lost_parts(file) {
-            let known = name.map(|(account, path)| self.destinations_of_part(account, path, file));
-            destinations.extend(known.filter(|all| !all.is_empty()).unwrap_or_else(|| vec![Addressee::Undecided]));
-        }
-        if destinations.is_empty() { BTreeSet::from([Addressee::Undecided]) } else { destinations }
-    }
-
     /// Empty if only clean-ups take the part.
-    fn destinations_of_part(&self, account: &AccountName, path: &FilePath, file: TransferId) -> Vec<Addressee> {
+    pub(crate) fn destinations_of_part(
+        &self,
+        account: &AccountName,
+        path: &FilePath,
+        file: TransferId,
+    ) -> Vec<Addressee> {
         let paths = std::slice::from_ref(path);
         let later = LaterRuns::of(self, account);
         if later.only_clean_up(paths) {

@@ -181,8 +181,18 @@ pub(super) fn record_in_order(state: &mut State, file: TransferId, facts: Vec<Fa
     }
 }
 
-pub(crate) fn note_final_name(state: &mut State, file: TransferId, event: Option<EventId>) {
-    if let Some(row) = state.transfers.get(&file).filter(|_| is_recording(state)) {
+/// `was_awaited` tells that a run was going to select the file under its former name.
+pub(crate) fn note_final_name(state: &mut State, file: TransferId, event: Option<EventId>, was_awaited: bool) {
+    let Some(row) = state.transfers.get(&file).filter(|_| is_recording(state)) else { return };
+    let is_set_aside = was_awaited
+        && event.is_none()
+        && row.mark().is_none()
+        && state.share_around(&row.account, &row.path).is_none()
+        && !crate::gate::is_awaited_at(state, &row.account, &row.path, file)
+        && !super::has_delivery(state, file);
+    if is_set_aside {
+        transfers::change_mark(state, file, transfers::MarkChange::Set(Undelivered::Gone));
+    } else {
         let facts = facts_of_name(state, row, event, row.mark());
         record_in_order(state, file, facts);
     }

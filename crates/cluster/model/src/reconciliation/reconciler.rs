@@ -184,11 +184,13 @@ impl Reconciler {
                 }
                 if kind == ExceptionKind::DeliveredAgain
                     && one.is_delivered()
-                    && ledger.repeats_only_other_site(one, row.id)
+                    && ledger.repeats_only_other_site(one, &facts)
                 {
-                    exception.reason = "the file had reached this server through another site; \
-                        the receiver has it twice if both lead to the same folder"
-                        .to_owned();
+                    let earlier =
+                        exception.earlier.map_or("the file".to_owned(), |twin| format!("its twin, transfer {twin},"));
+                    exception.reason = format!(
+                        "{earlier} had reached this server through another site; the receiver has it twice if both lead to the same folder"
+                    );
                 }
                 if kind == ExceptionKind::DeliveredAgain && ledger.repeats_only_vouched_copies(one) {
                     exception.reason.push_str(

@@ -156,6 +156,8 @@ impl Transfer {
                 }
                 FactKind::Ended(closure) => is_left = closure.kind.is_completion() && !closure.awaited.is_empty(),
                 FactKind::Owed(_) => is_left = false,
+                // A wait for an unknown destination changes nothing, so its fact is not stored.
+                FactKind::Received => is_left = self.event.is_none(),
                 _ => {}
             }
         }
@@ -251,7 +253,9 @@ impl Transfer {
                 _ => false,
             }),
             FactKind::Onward(work) => self.news_of(work) != Some(work.news),
-            FactKind::Split | FactKind::Contested(_) => self.facts().iter().all(|known| known.kind != fact.kind),
+            FactKind::Split | FactKind::Contested(_) | FactKind::FollowsOtherSite(_) => {
+                self.facts().iter().all(|known| known.kind != fact.kind)
+            }
             FactKind::Read(new) => {
                 let latest = self.readings(u64::MAX).next_back();
                 latest.is_none_or(|known| known.values != new.values || known.sums != new.sums)

@@ -184,6 +184,7 @@ impl Transfer {
                 | FactKind::Part(_)
                 | FactKind::Denied(_)
                 | FactKind::Split
+                | FactKind::FollowsOtherSite(_)
                 | FactKind::LinkUnused
                 | FactKind::LinkUsed
                 | FactKind::Truncated { .. } => true,

@@ -130,7 +130,7 @@ pub(super) fn mark_archived_payments(state: &mut State, event: &EventRecord, fil
     }
 }
 
-/// The completed runs that have taken the file for its age.
+/// The completed runs that have cleaned the file up.
 fn clean_ups_of(row: &Transfer) -> impl Iterator<Item = EventId> {
     row.facts().iter().filter_map(|fact| match &fact.kind {
         FactKind::Ended(end) if end.reason == CLEARED => end.affected.run(),

@@ -36,23 +36,31 @@ struct ExpectedPlace {
     path: FilePath,
     /// Otherwise only the run knows the name.
     has_name: bool,
+    /// An archive may bring folders of its own.
+    may_lie_deeper: bool,
 }
 
 impl ExpectedPlace {
+    fn at(path: &FilePath) -> Self {
+        Self { path: path.clone(), has_name: true, may_lie_deeper: false }
+    }
+
     fn after(&self, placing: &Placing, keeps_name: bool) -> Self {
         let own = self.path.folders().last().unwrap_or_default();
         let folder = placing.folder.as_deref().unwrap_or("{folder}").replace("{folder}", own);
         let path =
             FilePath::parse(format!("{}/{}", folder.trim_matches('/'), self.path.file_name()).trim_start_matches('/'));
         let has_name = self.has_name && keeps_name && placing.name.is_none();
-        Self { path: path.unwrap_or_else(|_| self.path.clone()), has_name }
+        let keeps_folder = placing.folder.as_deref().is_none_or(|folder| folder.ends_with("{folder}"));
+        let may_lie_deeper = self.may_lie_deeper && keeps_folder;
+        Self { path: path.unwrap_or_else(|_| self.path.clone()), has_name, may_lie_deeper }
     }
 
     fn is_selected_by(&self, step: &Step) -> bool {
         let Step::Action { kind: ActionKind::Select, settings } = step else { return false };
         let reach = Reach::of(settings);
-        reach.is_awaited()
-            && if self.has_name { reach.covers(&self.path, "") } else { reach.covers_folder(&self.path, "") }
+        let is_covered = if self.has_name { reach.covers(&self.path, "") } else { reach.covers_folder(&self.path, "") };
+        reach.is_awaited() && (is_covered || (self.may_lie_deeper && reach.lies_below_folder_of(&self.path)))
     }
 }
 
@@ -104,7 +112,11 @@ impl Course {
                 self.present = (*kind != K::Delete).then(|| place.after(&placing, true));
             }
             K::Sign | K::Verify if placing.detached || placing.signature.is_some() => {}
-            K::Compress | K::Decompress | K::Encrypt | K::Decrypt | K::Sign | K::Verify | K::Convert => {
+            K::Decompress => {
+                self = self.with_results(&place, &placing);
+                self.present.iter_mut().for_each(|result| result.may_lie_deeper = true);
+            }
+            K::Compress | K::Encrypt | K::Decrypt | K::Sign | K::Verify | K::Convert => {
                 return self.with_results(&place, &placing);
             }
             K::Afterwards => {
@@ -136,18 +148,19 @@ impl Route {
 
     /// Whether this `select` finds a result of the steps from `index` on, which begin with the file at `path`.
     pub fn leaves_results_for(&self, index: usize, path: &FilePath, select: &Step) -> bool {
-        let start = ExpectedPlace { path: path.clone(), has_name: true };
+        let start = ExpectedPlace::at(path);
         let mut results = self
             .courses_from(index, &start)
             .into_iter()
             .flat_map(|course| course.others.into_iter().chain(course.present));
-        results.any(|place| place.is_selected_by(select))
+        // A route is not refused for folders that an archive only might have.
+        results.any(|place| ExpectedPlace { may_lie_deeper: false, ..place }.is_selected_by(select))
     }
 
     /// The names that the steps after the last guard may leave to the file. Empty if only the run knows one of them.
     pub(crate) fn names_after_guard(&self, path: &FilePath) -> Vec<FilePath> {
         let Some(guard) = self.steps.iter().rposition(|step| step.kind() == "guard") else { return Vec::new() };
-        let courses = self.courses_from(guard + 1, &ExpectedPlace { path: path.clone(), has_name: true });
+        let courses = self.courses_from(guard + 1, &ExpectedPlace::at(path));
         let places = courses.into_iter().flat_map(|course| course.others.into_iter().chain(course.present));
         places.map(|place| place.has_name.then_some(place.path)).collect::<Option<_>>().unwrap_or_default()
     }
@@ -195,7 +208,7 @@ impl Route {
         if !state.formats().has(crate::Feature::BalancedDays) {
             return Vec::new();
         }
-        let mut places = self.prepared_places(state, &ExpectedPlace { path: path.clone(), has_name: true }, past);
+        let mut places = self.prepared_places(state, &ExpectedPlace::at(path), past);
         let mut seen = BTreeSet::new();
         let mut delivering = Vec::new();
         // A longer chain than this would be a loop.

@@ -67,6 +67,12 @@ impl Reach {
         self.covers_folder(path, default_folder) && (self.names.is_empty() || self.names.iter().any(has_name))
     }
 
+    /// Whether the step searches a subfolder of the folder that has this path. Every folder lies below the top, so that does not count.
+    pub(super) fn lies_below_folder_of(&self, path: &FilePath) -> bool {
+        let wanted = self.folder.as_deref().unwrap_or_default().trim_matches('/');
+        path.folders().last().and_then(|folder| wanted.strip_prefix(folder)).is_some_and(|rest| rest.starts_with('/'))
+    }
+
     pub(super) fn covers_folder(&self, path: &FilePath, default_folder: &str) -> bool {
         let wanted = with_wildcards(self.folder.as_deref().unwrap_or(default_folder).trim_matches('/'));
         if self.recursive {

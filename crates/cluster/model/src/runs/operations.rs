@@ -185,6 +185,7 @@ pub(crate) fn revive_event(state: &mut State, event: &EventRecord, next_step: u3
             files::quarantine_unscanned(state, event);
         }
         gate::note_checks(state, event, state.runs.open_step(event));
+        gate::note_readable_copies(state, event);
         crate::links::cancel_unchecked(state, event);
         crate::reconciliation::note_restart(state, event);
         gate::end_run(state, event, EventEnd::Discarded);

@@ -88,6 +88,7 @@ pub(super) fn give_up(state: &mut State, id: EventId, reason: &str) {
     }
     if let Some(event) = state.queue.events().get(&id).cloned() {
         gate::note_checks(state, &event, state.runs.open_step(&event));
+        gate::note_readable_copies(state, &event);
         crate::outcomes::note_trouble(state, &event, crate::outcomes::FileOutcome::Failed);
     }
     crate::reconciliation::note_owed_triggers(state, id, TransferState::FailedSubtransmission, reason);

@@ -351,7 +351,7 @@ pub fn sites_despite_problem(state: &State, row: &Transfer) -> Vec<String> {
         _ => None,
     });
     let sites = delivered.filter(|one| !one.destination.is_account).map(|one| one.destination.name).chain(named);
-    let sites = sites.chain(crate::gate::has_entered_share(state, row.id).then(|| "a shared folder".to_owned()));
+    let sites = sites.chain(crate::gate::was_readable_in_share(state, row.id).then(|| "a shared folder".to_owned()));
     std::collections::BTreeSet::from_iter(sites.chain(other_receivers(row))).into_iter().collect()
 }
 

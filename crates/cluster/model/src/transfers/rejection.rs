@@ -19,6 +19,6 @@ pub enum TransferRejection {
     NotOneDelivery { transfer: TransferId },
     #[error("event {event} is already sending the file there again: wait for it, retry it or discard it")]
     ResendUnderWay { event: crate::EventId },
-    #[error("schedules could send the stopped parts of the rejected file {transfer} beside the new ones: {remedy}")]
+    #[error("the stopped parts or copies of file {transfer} could be delivered beside the new ones: {remedy}")]
     StoppedCopiesRemain { transfer: TransferId, remedy: String },
 }

@@ -72,7 +72,7 @@ pub(crate) enum Undelivered {
     Outdated,
     /// A person has released a twin in its place.
     Replaced,
-    /// A guarded file has lost its name before its schedule has selected it.
+    /// The file has lost its name before its schedule has selected it.
     Gone,
     /// A scheduled run has ended over another of its files. The file may have had a route already, so a new name starts none.
     AwaitsNextRun,
@@ -269,7 +269,9 @@ pub fn undelivered_kinds(state: &State) -> impl Fn(&Transfer) -> Option<Undelive
 /// Like [`Transfer::awaited_run`], with another reason if the file is gone.
 pub fn awaited_run(state: &State, row: &Transfer) -> Option<&'static str> {
     if state.has_lost_schedule(row) {
-        return Some("the schedule or route that was going to take the file has been changed or removed");
+        return Some(
+            "the file was moved, or the schedule or route that was going to take it has been changed or removed",
+        );
     }
     // Steps may have replaced the contents of such a file.
     if row.mark().is_none() {

@@ -66,9 +66,16 @@ impl CopyTable {
         if !parts.is_empty() {
             let progress_of = state.progress_of_parts(own.id);
             let lacking: BTreeSet<_> = parts.iter().flat_map(|part| progress_of(part).lacking).collect();
-            rows[0].deliveries.iter_mut().for_each(|cell| cell.note_stopped_parts(&lacking));
+            rows[0].deliveries.iter_mut().for_each(|cell| cell.note_open_parts(&lacking, "stopped", "warn"));
         }
         let scope = visitor.read_of()?;
+        let may_wait = (own.has_waiting_parts || own.awaits_run.is_some()) && rows[0].has_green_cell();
+        if let Some(row) = state.transfer(own.id).filter(|_| may_wait) {
+            let progress_of = state.progress_of_parts(own.id);
+            let waiting = outcomes::waiting_parts(state, row).filter(|part| scope.covers(&part.account));
+            let lacking = waiting.flat_map(|part| progress_of(&part).lacking).collect();
+            rows[0].deliveries.iter_mut().for_each(|cell| cell.note_open_parts(&lacking, "waiting", "busy"));
+        }
         parts.retain(|part| scope.covers(&part.account));
         let mut stopped_parts: Vec<_> =
             parts.iter().take(COPIES_MAX).map(|part| format!("{} of {}", part.file.path, part.account)).collect();
@@ -148,6 +155,10 @@ impl CopyRow {
         Self { transfer, deliveries }
     }
 
+    fn has_green_cell(&self) -> bool {
+        self.deliveries.iter().any(|cell| cell.tone == "ok")
+    }
+
     fn deliveries_to(&self, destination: &Addressee) -> Vec<&CopyDelivery> {
         self.deliveries.iter().filter(|one| one.to == *destination).collect()
     }
@@ -194,12 +205,12 @@ impl CopyDelivery {
         }
     }
 
-    /// `lacking` has the destinations of the stopped parts. Those lie in accounts, so an undecided destination is a later one.
-    fn note_stopped_parts(&mut self, lacking: &BTreeSet<Addressee>) {
+    /// `lacking` has the destinations of the parts with this `fate`. Those lie in accounts, so an undecided destination is a later one.
+    fn note_open_parts(&mut self, lacking: &BTreeSet<Addressee>, fate: &str, tone: &'static str) {
         let may_lack = lacking.contains(&Addressee::Undecided) && !matches!(self.to, Addressee::Account(_));
         if self.tone == "ok" && (may_lack || lacking.contains(&self.to)) {
-            self.state += ", parts stopped";
-            self.tone = "warn";
+            self.state = format!("{}, parts {fate}", self.state);
+            self.tone = tone;
         }
     }
 
@@ -270,8 +281,23 @@ mod tests {
         ] {
             let state = "delivered".to_owned();
             let mut cell = CopyDelivery { to: Addressee::parse(to), state, tone: "ok", at: None, is_resend: false };
-            cell.note_stopped_parts(&BTreeSet::from([lacking]));
+            cell.note_open_parts(&BTreeSet::from([lacking]), "stopped", "warn");
             assert_eq!(cell.tone, tone, "{to}");
+        }
+    }
+
+    #[test]
+    fn a_site_is_in_doubt_if_a_lost_part_had_no_known_site() {
+        for (lacking, words) in [
+            (Addressee::parse("erp"), "partly delivered"),
+            (Addressee::parse("bank"), "delivered"),
+            (Addressee::parse("account:ann"), "delivered, may lack a part"),
+            (Addressee::Undecided, "delivered, may lack a part"),
+        ] {
+            let state = "delivered".to_owned();
+            let mut cell = CopyDelivery { to: Addressee::parse("erp"), state, tone: "ok", at: None, is_resend: false };
+            cell.note_lost_parts(&BTreeSet::from([lacking]));
+            assert_eq!(cell.state, words);
         }
     }
 

@@ -92,7 +92,10 @@ impl KnownFile {
         if late.is_submitted != common.is_submitted && self.is_submitted == common.is_submitted {
             self.is_submitted = late.is_submitted;
             self.submitted_ms = late.submitted_ms;
-            self.owed_to = late.owed_to.clone();
+            // A rejection here outlasts a submission whose author could not know of it.
+            if !self.bars.contains(&Rule::NoRejectedFile) || common.bars.contains(&Rule::NoRejectedFile) {
+                self.owed_to = late.owed_to.clone();
+            }
         }
         // A run that a person has released at the old site replaces that of the new site, whose guard may have run later.
         if self.cut_off_ms == common.cut_off_ms || late.lifted_cut_off_ms > common.lifted_cut_off_ms {

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use super::{FileLedger, ReceiverCopy};
-use crate::ids::TransferId;
 use crate::reconciliation::addressee::Addressee;
 use crate::reconciliation::fact::{Affected, Decider, DeliveryPlan, Fact, FactKind, Handover, Occasion, RefusedTwin};
 use crate::reconciliation::obligation::{Discharge, Obligation};
@@ -300,15 +299,18 @@ impl<'a> FileLedger<'a> {
         one.twin.is_none() && earlier.peek().is_some() && earlier.all(|copy| copy.is_vouched)
     }
 
-    /// Whether the file repeats only a copy at another site, which the gate cannot always tell from one in another folder.
-    pub(in crate::reconciliation) fn repeats_only_other_site(&self, one: &Obligation<'a>, file: TransferId) -> bool {
+    /// Whether this is the site's first delivery, and repeats only copies through another site.
+    pub(in crate::reconciliation) fn repeats_only_other_site(&self, one: &Obligation<'a>, facts: &[Fact]) -> bool {
+        let is_marked = |copy: &ReceiverCopy<'a>| {
+            facts.iter().any(|fact| matches!(&fact.kind, FactKind::FollowsOtherSite(id) if **id == copy.handover.id))
+        };
+        let is_own = |copy: &&ReceiverCopy<'a>| self.obligations[copy.obligation] == *one;
         let first = self.copies.iter().find(|copy| copy.handover.destination == *one.destination);
-        one.twin == Some(file)
-            && matches!(one.destination, Addressee::Site(_))
-            && first.is_some_and(|copy| self.obligations[copy.obligation] == *one)
-            && self.copies.iter().any(|copy| {
-                matches!(copy.handover.destination, Addressee::Site(_)) && copy.handover.destination != *one.destination
-            })
+        let mut repeated = self.copies.iter().filter(is_own).filter(|copy| copy.count > 1).peekable();
+        first.is_some_and(|copy| is_own(&copy))
+            && !one.is_doubted
+            && repeated.peek().is_some()
+            && repeated.all(is_marked)
     }
 
     /// Stops counting a twin that came before all copies of this file.

@@ -124,7 +124,7 @@ impl<'a> FileLedger<'a> {
                     one.end = Some((fact.at_ms, Discharge::Unrecorded));
                 }
             }
-            FactKind::Read(_) | FactKind::Onward(_) => {}
+            FactKind::Read(_) | FactKind::Onward(_) | FactKind::FollowsOtherSite(_) => {}
         }
     }
 

@@ -115,7 +115,7 @@ impl<'a> Sites<'a> {
             && self.new.transfers.get(&old_row.id).is_none_or(lacks_run)
     }
 
-    /// Like [`Self::is_restored_late`], for a transfer whose row the old site has lost, and whose run is still open there.
+    /// Whether the old site has got the transfer as a late file, and has an open run for it that the new site lacks.
     pub(super) fn lacks_restored_run(&self, transfer: TransferId) -> bool {
         let is_missing = |id: &EventId| !self.is_late_event(*id) && !self.new.queue.events().contains(id);
         self.old.state.recovery.late.restored.contains(&LateKey::Transfer(transfer))

@@ -22,6 +22,7 @@
 //! | `repetitions` | twins, and the consent that their delivery needs |
 //! | `resubmissions` | rejected files whose route runs again |
 //! | `same_folder` | routes without a guard that an operator replaces after a delivery |
+//! | `schedule_reach` | files without a route that enter or leave the reach of a schedule |
 //! | `schedules` | runs that deliver several files |
 //! | `senders` | files whose sender is gone, is not the run's account, or is unknown |
 //! | `shares`, `shared_uploads` | steps and partners that write into a shared folder |
@@ -52,6 +53,7 @@ pub(crate) mod reconciliation;
 mod repetitions;
 mod resubmissions;
 mod same_folder;
+mod schedule_reach;
 mod schedules;
 mod senders;
 mod shared_uploads;

@@ -3,6 +3,7 @@
 use super::reconciliation::{counts, so_far};
 use super::*;
 use crate::account_settings::{group, with};
+use crate::guards::resubmit;
 
 /// `b` sees the folder `out` of `a` as `payments`.
 pub(super) fn sharing(steps: Vec<Step>) -> State {
@@ -97,6 +98,61 @@ fn a_file_that_a_schedule_shares_before_its_guard_is_unreadable_until_then() {
     assert!(state.withheld_in_share(&name("b"), "payments/x").is_some());
     change(&mut state, id, RunChange::Guard(Box::new(with_id("1"))));
     assert!(state.withheld_in_share(&name("b"), "payments/x").is_none());
+}
+
+/// The run has copied the upload `pay1` to `out/day/x`, and a `hold` step has then stopped it.
+fn held_after_copy() -> (State, EventId) {
+    let mut state = sharing([ActionKind::Copy, ActionKind::Guard, ActionKind::Hold].map(action).to_vec());
+    let id = arrives(&mut state, "pay1", 1);
+    copy_and_hold(&mut state, id);
+    (state, id)
+}
+
+fn copy_and_hold(state: &mut State, id: EventId) {
+    change(state, id, place(&["out/day/x"], false));
+    change(state, id, RunChange::Guard(Box::new(with_id("1"))));
+    if state.runs.hold(id).is_some() {
+        ended(state, id, WorkEnd::Returned);
+        assert!(release(state, id, gate::earlier_copies(state, event(state, id)).count));
+    }
+    change(state, id, RunChange::Hold(HoldRequest { reason: "check".to_owned(), earlier: None, repeats_step: false }));
+    ended(state, id, WorkEnd::Returned);
+}
+
+#[test]
+fn a_copy_that_precedes_its_checks_is_delivered_when_it_becomes_readable() {
+    let (state, id) = held_after_copy();
+    let mut state = crate::snapshots::golden_state("snapshot-v43-withheld-copy.bin", &state);
+    assert_eq!(counts(&so_far(&state)), [0, 1, 0, 0, 0, 1]);
+
+    assert!(release(&mut state, id, 0));
+    assert!(state.withheld_in_share(&name("b"), "payments/day/x").is_none());
+    assert_eq!(counts(&so_far(&state)), [0, 1, 1, 0, 0, 0]);
+}
+
+#[test]
+fn a_copy_that_is_deleted_before_its_checks_is_no_delivery() {
+    let (mut state, id) = held_after_copy();
+    apply(&mut state, [super::later_runs::remove("a", "out/day/x")]);
+    assert!(release(&mut state, id, 0));
+    assert_eq!(gate::own_copies(&state, TransferId(1)), Some(0));
+}
+
+#[test]
+fn a_rejected_copy_that_was_never_readable_is_no_delivery() {
+    let (mut state, id) = held_after_copy();
+    state.apply(&operate(id, EventAction::Reject(decision(&state, id, 0)))).unwrap();
+    assert_eq!(transfers::sites_despite_problem(&state, super::later_runs::upload(&state)), [] as [&str; 0]);
+    assert_eq!(counts(&so_far(&state)), [0, 1, 0, 0, 1, 0]);
+
+    apply(&mut state, [crate::folders::relocate("a", "out/day", "out/old")]);
+    let refusal = state.apply(&resubmit(1)).unwrap_err().to_string();
+    assert!(refusal.contains("move out/old/x of a out of its shared folder"), "{refusal}");
+    apply(&mut state, [crate::folders::relocate("a", "out/old/x", "aside"), resubmit(1)]);
+    let id = claimed(&mut state, 1, 1)[0];
+    copy_and_hold(&mut state, id);
+    assert!(release(&mut state, id, 0));
+    assert_eq!(counts(&so_far(&state)), [0, 2, 1, 0, 1, 0]);
 }
 
 #[test]

@@ -76,6 +76,33 @@ fn two_sites_for_one_folder_are_one_destination() {
 }
 
 #[test]
+fn a_twin_through_a_site_that_may_reach_the_same_folder_is_a_repetition() {
+    for (first, second, is_repeated) in
+        [("", "/in", true), ("/top", "/top/in", true), ("/top/in", "", true), ("/top/in", "/top/out", false)]
+    {
+        let mut state = cluster(guarded_with(send()));
+        let sites = [("site", first), ("other", second)];
+        apply(&mut state, sites.map(|(site, root)| put_site(site, &format!("sftp://bank.example{root}"), "ann")));
+        let id = payment(&mut state, 1);
+        assert!(deliver(&mut state, id));
+
+        let elsewhere = guarded_with(step(ActionKind::Send, r#""site":"other""#));
+        apply(&mut state, [route("a", "file.received", elsewhere)]);
+        let twin = payment(&mut state, 2);
+        assert!(release(&mut state, twin, 1));
+        let marks = [DeliveryState::InDoubt, DeliveryState::Delivered]
+            .map(|now| RunChange::Deliveries { files: vec![(0, now)] });
+        let name = RunChange::NameAtSite { site: "other".to_owned(), first: 0, paths: vec![path("x")] };
+        for change in [name].into_iter().chain(marks) {
+            assert_eq!(propose(&mut state, twin, change), Outcome::Done, "{first} {second}");
+        }
+        let day = super::reconciliation::so_far(&state);
+        assert_eq!(day.has_repetitions(), is_repeated, "{first} {second}");
+        assert!(day.exceptions.iter().all(|one| one.reason.contains("transfer 1, had reached this server")), "{day:?}");
+    }
+}
+
+#[test]
 fn a_failure_step_and_a_normal_step_share_a_folder_through_two_sites() {
     let other = step(ActionKind::Send, r#""site":"other""#);
     let normal = step(ActionKind::Send, r#""site":"site","folder":"in""#);

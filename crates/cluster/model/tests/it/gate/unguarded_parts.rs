@@ -1,7 +1,7 @@
 //! Archives without a guard, whose parts a schedule pays one by one.
 
 use flotilla_model::outcomes::FileOutcome::{Accepted, Failed, Rejected};
-use flotilla_model::reconciliation::ExceptionKind;
+use flotilla_model::reconciliation::{Addressee, ExceptionKind};
 
 use super::later_runs::{is_skipped, remove, report, run_with, schedule, upload};
 use super::same_folder::propose_at;
@@ -83,6 +83,21 @@ fn an_archive_reads_as_skipped_if_a_part_misses_its_schedule() {
             assert!(day.balances() && !day.has_open() && !day.has_repetitions(), "{case}: {day:?}");
             reloaded(&state);
         }
+    }
+}
+
+#[test]
+fn the_destination_of_a_lost_part_outlasts_its_schedule() {
+    for end in [End::Deleted, End::Overwritten, End::SetAside] {
+        let mut state = unpacked(false);
+        finish(&mut state, "x", end);
+        finish(&mut state, "y", End::Paid);
+        if end == End::Deleted {
+            state = crate::snapshots::golden_state("snapshot-v43-lost-part.bin", &state);
+        }
+        let elsewhere = schedule("out", vec![step(ActionKind::Send, r#""site":"other""#)]);
+        apply(&mut state, [elsewhere, route("a", "file.scheduled.pay", Vec::new())]);
+        assert_eq!(state.destinations_of_lost_parts(TransferId(1)), [Addressee::parse("site")].into(), "{end:?}");
     }
 }
 

@@ -1,0 +1,134 @@
+//! Copies that enter a shared folder before the checks of their run. They count against repetitions at once, but are reported as
+//! delivered only when they become readable.
+
+use super::copies::DeliveryKey;
+use super::passage::Recipient;
+use super::share_entries::repeated_file;
+use super::shares::share_with_digest;
+use crate::files::{FileRecord, OwnedPath, Walk};
+use crate::ids::TransferId;
+use crate::names::AccountName;
+use crate::queue::EventRecord;
+use crate::routes::Step;
+use crate::state::State;
+use crate::transfers::{self, NameScope};
+use crate::{Feature, reconciliation};
+
+const SEARCHED_FILES_MAX: usize = 100_000;
+
+/// Whether other accounts cannot read the run's file before a check from `step` on has passed it.
+fn awaits_check(state: &State, event: &EventRecord, step: u32, file: TransferId) -> bool {
+    let mut ahead = event.route.steps.iter().take_while(|step| **step != Step::OnFailure).skip(step as usize);
+    if event.file().is_some_and(|own| own.transfer == file) {
+        ahead.any(Step::is_check)
+    } else {
+        !state.gate.is_guarded(file) && ahead.any(|step| step.kind() == "guard")
+    }
+}
+
+/// Marks the first copy that `step` has just recorded, if it is not readable yet. Returns whether it has done so.
+pub(super) fn withhold_copy(state: &mut State, event: &EventRecord, step: u32, key: &DeliveryKey) -> bool {
+    let is_withheld = state.formats().has(Feature::BalancedDays)
+        && state.gate.deliveries.get(key).is_some_and(|record| record.times == 1)
+        && awaits_check(state, event, step, key.file);
+    if is_withheld {
+        state.gate.deliveries.update(key, |record| record.is_withheld = true);
+    }
+    is_withheld
+}
+
+fn withheld_copies(state: &State, file: TransferId) -> Vec<DeliveryKey> {
+    state.gate.records_of(file).filter(|(_, record)| record.is_withheld).map(|(key, _)| key.clone()).collect()
+}
+
+pub(super) fn has_withheld_copy(state: &State, file: TransferId) -> bool {
+    state.gate.records_of(file).any(|(_, record)| record.is_withheld)
+}
+
+/// The result of looking for a copy in its shared folder.
+pub(crate) enum CopySearch {
+    Found {
+        account: AccountName,
+        path: String,
+    },
+    Gone,
+    /// The folder has too many files.
+    Unknown,
+}
+
+/// A row keeps no name from the move of a folder, so the shared folder is searched unless a known name has the copy.
+fn search_copy(state: &State, key: &DeliveryKey) -> CopySearch {
+    let Recipient::SharedFolder(digest) = key.recipient else { return CopySearch::Gone };
+    let Some(share) = share_with_digest(state, digest) else { return CopySearch::Unknown };
+    let row = state.transfer(key.file);
+    let upload = row.map(|row| state.place(&row.account, row.path.as_str()));
+    let is_copy = |at: &OwnedPath<'_>, entry: &FileRecord| {
+        state.gate.is_contained_in(key.file, entry) && at.is_within(&share) && upload.as_ref() != Some(at)
+    };
+    for name in row.into_iter().flat_map(|row| row.names()) {
+        if let NameScope::Account(account) = &name.place
+            && let Some(entry) = state.file(account, &name.path)
+            && is_copy(&state.place(account, name.path.as_str()), entry)
+        {
+            return CopySearch::Found { account: account.clone(), path: name.path.to_string() };
+        }
+    }
+
+    let mut files = state.folder(&share.owner, &share.path).into_iter().flat_map(|folder| Walk::of(folder).files());
+    for (rest, entry) in
+        files.by_ref().take(SEARCHED_FILES_MAX).filter(|(_, one)| state.gate.is_contained_in(key.file, one))
+    {
+        let at = OwnedPath { owner: share.owner.clone(), path: format!("{}/{rest}", share.path).into() };
+        if is_copy(&at, entry) {
+            return CopySearch::Found { account: at.owner, path: at.path.trim_start_matches('/').to_owned() };
+        }
+    }
+    if files.next().is_some() { CopySearch::Unknown } else { CopySearch::Gone }
+}
+
+/// A copy of a stopped file that a resubmission would make readable beside its new one.
+pub(crate) fn stopped_copy(state: &State, file: TransferId) -> CopySearch {
+    let keys = withheld_copies(state, file);
+    let mut found = keys.iter().filter(|_| state.gate.has_bar(file)).map(|key| search_copy(state, key));
+    found.find(|one| !matches!(one, CopySearch::Gone)).unwrap_or(CopySearch::Gone)
+}
+
+pub(crate) fn was_readable_in_share(state: &State, file: TransferId) -> bool {
+    let mut records = state.gate.records_of(file);
+    records.any(|(key, record)| matches!(key.recipient, Recipient::SharedFolder(_)) && !record.is_withheld)
+}
+
+/// Reports the copies that the run's progress has made readable.
+pub(crate) fn note_readable_copies(state: &mut State, event: &EventRecord) {
+    if state.partners.groups().is_empty() || state.gate.deliveries.is_empty() {
+        return;
+    }
+    let end = event.route.steps.len() as u32;
+    let step = state.queue.events().get(&event.id).map_or(end, |run| state.runs.open_step(run));
+    for file in transfers::transfers_of_run(state, event) {
+        let mut copies = withheld_copies(state, file);
+        if copies.is_empty() || super::is_withheld(state, file, None) || awaits_check(state, event, step, file) {
+            continue;
+        }
+        for key in copies.extract_if(.., |key| matches!(search_copy(state, key), CopySearch::Gone)).collect::<Vec<_>>()
+        {
+            state.gate.deliveries.remove(&key);
+        }
+        for key in &copies {
+            state.gate.deliveries.update(key, |record| record.is_withheld = false);
+        }
+        let earlier = copies.iter().find_map(|key| repeated_file(state, event, key));
+        if !copies.is_empty() {
+            reconciliation::note_shared_copy(state, event, step, file, earlier.filter(|twin| *twin != file));
+        }
+    }
+}
+
+/// Call this for a resubmission that has found no [`stopped_copy`].
+pub(super) fn forget_withheld_copies(state: &mut State, file: TransferId) {
+    if state.gate.has_bar(file) {
+        for key in withheld_copies(state, file) {
+            state.gate.deliveries.remove(&key);
+        }
+    }
+}
