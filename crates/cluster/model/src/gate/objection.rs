@@ -271,7 +271,9 @@ impl Objection {
                     "{path}, or another part of its upload, was deleted from its sender's folder before this delivery"
                 )
             }
-            Self::Withdrawn => format!("{path} was deleted from its sender's folder before this delivery"),
+            Self::Withdrawn => {
+                format!("{path}, or a copy of it, was deleted from its sender's folder before this delivery")
+            }
             Self::Disabled { account, .. } if passage.has_arrived(position) => {
                 format!("{path} has arrived, but the account {account} was disabled before its trigger")
             }

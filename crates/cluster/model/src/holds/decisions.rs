@@ -6,9 +6,10 @@ use crate::audit::SYSTEM;
 use crate::author::{Author, approvers_in};
 use crate::gate::{self, Bar};
 use crate::ids::{EventId, TransferId};
+use crate::names::FilePath;
 use crate::outcome::Rejection;
 use crate::queue::{DecisionRequest, EventEnd, EventRecord, EventState};
-use crate::routes::passing_steps;
+use crate::routes::{Step, passing_steps};
 use crate::runs::FileFault;
 use crate::state::State;
 use crate::{WrongEventState, approvals, expectations, transfers};
@@ -233,7 +234,29 @@ fn end_idle(state: &mut State, events: &[EventRecord], decision: Option<&HoldDec
 fn is_only_repetition(state: &State, event: &EventRecord) -> bool {
     let repeats_processed = state.runs.run_notes(event.id).is_some_and(|notes| notes.repeats_processed);
     // A processed file whose route only checks it may still wait for its schedule.
-    event.is_resend() || (repeats_processed && passing_steps(&event.route.steps).next().is_some())
+    let has_delivered = || passing_steps(&event.route.steps).next().is_some() || is_finally_shared(state, event);
+    event.is_resend() || (repeats_processed && has_delivered() && !has_shared_before_check(state, event))
+}
+
+/// Whether the held run has put a further copy into a shared folder, which only a bar can keep unreadable.
+fn has_shared_before_check(state: &State, event: &EventRecord) -> bool {
+    let Some((file, hold)) = event.file().zip(state.runs.hold(event.id)) else { return false };
+    gate::has_entered_share_in(state, file.transfer, event.id)
+        && event.route.steps.iter().skip(hold.step as usize).any(Step::is_check)
+}
+
+/// Whether an earlier run has made the upload readable in a shared folder, where a bar would hide it, and no payment is still ahead.
+fn is_finally_shared(state: &State, event: &EventRecord) -> bool {
+    let Some(own) = event.file().filter(|own| gate::was_readable_in_share(state, own.transfer)) else { return false };
+    let file = own.transfer;
+    let is_awaited = |path: &FilePath| {
+        state.file(&event.account, path).is_some_and(|entry| entry.transfer == file)
+            && (gate::is_awaited_at(state, &event.account, path, file)
+                || gate::awaits_other_owner(state, &event.account, path, file))
+    };
+    let mut names =
+        state.transfer(file).into_iter().flat_map(|row| row.names()).map(|name| &name.path).chain([&own.path]);
+    !gate::has_waiting_part(state, file) && (gate::has_gone_beyond_shares(state, file) || !names.any(is_awaited))
 }
 
 /// The files that no run may deliver once the held event is rejected.
@@ -273,7 +296,9 @@ pub(crate) fn reject(
         && !is_repetition
         && event.file().is_some_and(|file| gate::is_only_doubted(state, file.transfer));
     let failure = if is_doubted { format!("{failure}{DOUBT}") } else { failure };
-    if repeats_processed && !is_unsent && !is_doubted {
+    let hides_shared_copy =
+        !is_repetition && event.file().is_some_and(|file| gate::was_readable_in_share(state, file.transfer));
+    if repeats_processed && !is_unsent && !is_doubted && !hides_shared_copy {
         crate::runs::finish_event(state, event.id, EventEnd::Cancelled, None);
         return Ok(());
     }

@@ -174,7 +174,9 @@ impl Obligation<'_> {
             (_, Occasion::Resubmission) => "the file was resubmitted",
             (_, Occasion::Restart | Occasion::NewRoute) => "the run was repeated with other steps",
             (_, Occasion::Selection) => "the file was selected again, by another run or under another name",
-            (_, Occasion::Arrival) => "the file's route has delivered it again, after a new name or a failure",
+            (_, Occasion::Arrival) => {
+                "the file's route has delivered it again: after a new name or a failure, or in equal parts"
+            }
             (_, Occasion::Failure) => "a step for failures has delivered the file again",
         };
         reason.to_owned()

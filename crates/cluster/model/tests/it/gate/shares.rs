@@ -156,6 +156,33 @@ fn a_rejected_copy_that_was_never_readable_is_no_delivery() {
 }
 
 #[test]
+fn a_shared_copy_stays_readable_if_only_its_repetition_is_rejected() {
+    for (folder, is_paid, is_awaited) in
+        [("none", false, false), ("", false, true), ("out", false, true), ("", true, false)]
+    {
+        let mut state = sharing(guarded_with(action(ActionKind::Copy)));
+        apply(&mut state, [super::later_runs::schedule(folder, vec![send()])]);
+        let first = payment(&mut state, 1);
+        assert!(finishes(&mut state, first, &[place(&["out/x"], false)]));
+        if is_paid {
+            let paying = super::later_runs::run_with(&mut state, "pay1");
+            assert!(deliver(&mut state, paying));
+        }
+
+        apply(&mut state, [resubmit(1)]);
+        let second = claimed(&mut state, 1, 1)[0];
+        change(&mut state, second, RunChange::Guard(Box::new(with_id("1"))));
+        if state.runs.hold(second).is_none() {
+            assert_eq!(propose(&mut state, second, place(&["out/x"], false)), STOPPED);
+        }
+        ended(&mut state, second, WorkEnd::Returned);
+        state.apply(&operate(second, EventAction::Reject(decision(&state, second, 0)))).unwrap();
+        assert_eq!(state.withheld_in_share(&name("b"), "payments/x").is_some(), is_awaited, "{folder} {is_paid}");
+        assert_eq!(super::later_runs::upload(&state).is_shown_as_rejected(), is_awaited, "{folder} {is_paid}");
+    }
+}
+
+#[test]
 fn a_released_twin_in_a_share_counts_as_delivered_again() {
     let mut state = sharing(guarded_with(action(ActionKind::Copy)));
     let first = payment(&mut state, 1);
