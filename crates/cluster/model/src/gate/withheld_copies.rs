@@ -1,5 +1,5 @@
-//! Copies that enter a shared folder before the checks of their run. They count against repetitions at once, but are reported as
-//! delivered only when they become readable.
+//! Copies that enter a shared folder before their run has checked them. The gate counts them immediately to prevent repetitions, but
+//! reports show them as delivered only once they are readable.
 
 use super::copies::DeliveryKey;
 use super::passage::Recipient;
