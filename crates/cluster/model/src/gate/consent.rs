@@ -222,10 +222,13 @@ fn fate_in_words(state: &State, file: TransferId, event: &EventRecord) -> BTreeS
             lines.insert(format!("{} was put into a shared folder, and has not been readable yet", file.in_words()));
             continue;
         }
+        if record.withheld_repeats > 0 {
+            lines.insert(format!("a further copy of {} in a shared folder has not been readable yet", file.in_words()));
+        }
         let part =
             if has_parts && record.end != Some(RunEnd::Completed) { "some, but perhaps not all, of " } else { "" };
         let verb = if record.end == Some(RunEnd::InDoubt) { "may have been" } else { "was" };
-        let times = match record.times {
+        let times = match record.times - record.withheld_repeats {
             ..=1 => String::new(),
             times if is_split => format!(" in {times} deliveries, which may be of different parts"),
             times => format!(" {times} times"),

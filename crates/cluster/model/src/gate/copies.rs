@@ -73,6 +73,9 @@ pub(super) struct DeliveryRecord {
     /// The file has entered a shared folder before its checks, and has not been readable yet.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) is_withheld: bool,
+    /// The repetitions among `times` that have entered a shared folder before their checks, and have not been readable yet.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) withheld_repeats: u32,
 }
 
 impl Hash for DeliveryRecord {
@@ -86,6 +89,9 @@ impl Hash for DeliveryRecord {
         }
         if self.is_withheld {
             "withheld".hash(hasher);
+        }
+        if self.withheld_repeats > 0 {
+            ("withheld repeats", self.withheld_repeats).hash(hasher);
         }
     }
 }
@@ -111,7 +117,17 @@ pub(super) struct ScheduledWork {
 impl DeliveryRecord {
     /// One delivery by a normal step, without a schedule.
     pub(super) fn once(run: EventId, step: u32, end: Option<RunEnd>) -> Self {
-        Self { times: 1, run, step, schedule: None, end, is_fallback: false, folder: None, is_withheld: false }
+        Self {
+            times: 1,
+            run,
+            step,
+            schedule: None,
+            end,
+            is_fallback: false,
+            folder: None,
+            is_withheld: false,
+            withheld_repeats: 0,
+        }
     }
 
     /// The delivery of one of the event's files.
@@ -131,6 +147,10 @@ impl DeliveryRecord {
 
     pub(super) fn is_of_schedule(&self, run: &EventRecord) -> bool {
         self.schedule.as_ref().is_some_and(|work| work.kind == run.kind.name())
+    }
+
+    pub(super) fn has_withheld_copy(&self) -> bool {
+        self.is_withheld || self.withheld_repeats > 0
     }
 
     /// The deliveries without the one that this unfinished run has made.
@@ -171,6 +191,7 @@ impl Gate {
         if let Some(former) = self.deliveries.get(&key) {
             record.times += former.times;
             record.is_withheld = former.is_withheld;
+            record.withheld_repeats = former.withheld_repeats;
         }
         self.deliveries.insert(key, record);
     }

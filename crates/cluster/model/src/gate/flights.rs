@@ -213,7 +213,7 @@ pub(super) fn land_at_once(state: &mut State, event: &EventRecord, flights: Vec<
     let mut seen = BTreeSet::new();
     for (step, key) in shared {
         let earlier = repeated_file(state, event, &key);
-        if earlier.is_none() && withhold_copy(state, event, step, &key) {
+        if withhold_copy(state, event, step, &key, earlier) {
             continue;
         }
         if seen.insert((key.file, earlier.is_some())) {

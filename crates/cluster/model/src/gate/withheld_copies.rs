@@ -26,23 +26,41 @@ fn awaits_check(state: &State, event: &EventRecord, step: u32, file: TransferId)
     }
 }
 
-/// Marks the first copy that `step` has just recorded, if it is not readable yet. Returns whether it has done so.
-pub(super) fn withhold_copy(state: &mut State, event: &EventRecord, step: u32, key: &DeliveryKey) -> bool {
-    let is_withheld = state.formats().has(Feature::BalancedDays)
-        && state.gate.deliveries.get(key).is_some_and(|record| record.times == 1)
-        && awaits_check(state, event, step, key.file);
+/// Marks the copy that `step` has just recorded, if it is not readable yet. Returns whether it has done so. `earlier` is the twin, or the
+/// file itself, that the copy repeats.
+pub(super) fn withhold_copy(
+    state: &mut State,
+    event: &EventRecord,
+    step: u32,
+    key: &DeliveryKey,
+    earlier: Option<TransferId>,
+) -> bool {
+    let is_withheld = state.formats().has(Feature::BalancedDays) && awaits_check(state, event, step, key.file);
     if is_withheld {
-        state.gate.deliveries.update(key, |record| record.is_withheld = true);
+        state.gate.deliveries.update(key, |record| {
+            let is_first = record.times == 1;
+            record.is_withheld |= is_first;
+            record.withheld_repeats += u32::from(earlier.is_some_and(|other| other == key.file || !is_first));
+        });
     }
     is_withheld
 }
 
 fn withheld_copies(state: &State, file: TransferId) -> Vec<DeliveryKey> {
-    state.gate.records_of(file).filter(|(_, record)| record.is_withheld).map(|(key, _)| key.clone()).collect()
+    state.gate.records_of(file).filter(|(_, record)| record.has_withheld_copy()).map(|(key, _)| key.clone()).collect()
 }
 
 pub(super) fn has_withheld_copy(state: &State, file: TransferId) -> bool {
-    state.gate.records_of(file).any(|(_, record)| record.is_withheld)
+    state.gate.records_of(file).any(|(_, record)| record.has_withheld_copy())
+}
+
+/// Takes the copies that were never readable out of the record.
+fn forget_copies(state: &mut State, key: &DeliveryKey) {
+    if state.gate.deliveries.get(key).is_some_and(|record| record.is_withheld) {
+        state.gate.deliveries.remove(key);
+    } else {
+        state.gate.deliveries.update(key, |record| record.times -= std::mem::take(&mut record.withheld_repeats));
+    }
 }
 
 /// The result of looking for a copy in its shared folder.
@@ -112,15 +130,31 @@ pub(crate) fn note_readable_copies(state: &mut State, event: &EventRecord) {
         }
         for key in copies.extract_if(.., |key| matches!(search_copy(state, key), CopySearch::Gone)).collect::<Vec<_>>()
         {
-            state.gate.deliveries.remove(&key);
+            forget_copies(state, &key);
         }
-        for key in &copies {
-            state.gate.deliveries.update(key, |record| record.is_withheld = false);
-        }
-        let earlier = copies.iter().find_map(|key| repeated_file(state, event, key));
-        if !copies.is_empty() {
-            reconciliation::note_shared_copy(state, event, step, file, earlier.filter(|twin| *twin != file));
-        }
+        report_copies(state, event, step, file, &copies);
+    }
+}
+
+fn report_copies(state: &mut State, event: &EventRecord, step: u32, file: TransferId, copies: &[DeliveryKey]) {
+    let mut has_first = false;
+    let mut has_repeat = false;
+    for key in copies {
+        state.gate.deliveries.update(key, |record| {
+            has_first |= record.is_withheld && record.times > record.withheld_repeats;
+            has_repeat |= record.withheld_repeats > 0;
+            record.is_withheld = false;
+            record.withheld_repeats = 0;
+        });
+    }
+
+    let twin = copies.iter().find_map(|key| repeated_file(state, event, key).filter(|other| *other != file));
+    if has_first {
+        reconciliation::note_shared_copy(state, event, step, file, twin);
+    }
+    // The parts of a twin make one repetition.
+    if has_repeat && !(has_first && twin.is_some()) {
+        reconciliation::note_shared_copy(state, event, step, file, twin.or(Some(file)));
     }
 }
 
@@ -128,7 +162,7 @@ pub(crate) fn note_readable_copies(state: &mut State, event: &EventRecord) {
 pub(super) fn forget_withheld_copies(state: &mut State, file: TransferId) {
     if state.gate.has_bar(file) {
         for key in withheld_copies(state, file) {
-            state.gate.deliveries.remove(&key);
+            forget_copies(state, &key);
         }
     }
 }

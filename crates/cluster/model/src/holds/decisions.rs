@@ -232,10 +232,13 @@ fn end_idle(state: &mut State, events: &[EventRecord], decision: Option<&HoldDec
 
 /// Whether a rejection would only cancel a resend, or the second run of a processed file.
 fn is_only_repetition(state: &State, event: &EventRecord) -> bool {
+    event.is_resend() || (repeats_delivered_file(state, event) && !has_shared_before_check(state, event))
+}
+
+fn repeats_delivered_file(state: &State, event: &EventRecord) -> bool {
     let repeats_processed = state.runs.run_notes(event.id).is_some_and(|notes| notes.repeats_processed);
     // A processed file whose route only checks it may still wait for its schedule.
-    let has_delivered = || passing_steps(&event.route.steps).next().is_some() || is_finally_shared(state, event);
-    event.is_resend() || (repeats_processed && has_delivered() && !has_shared_before_check(state, event))
+    repeats_processed && (passing_steps(&event.route.steps).next().is_some() || is_finally_shared(state, event))
 }
 
 /// Whether the held run has put a further copy into a shared folder, which only a bar can keep unreadable.
@@ -278,6 +281,7 @@ pub(crate) fn reject(
     let decision = decision_about(state, event, request, position, by)?;
     let repeats_processed = state.runs.run_notes(event.id).is_some_and(|notes| notes.repeats_processed);
     let is_repetition = is_only_repetition(state, event);
+    let was_delivered = repeats_delivered_file(state, event);
     let reason = record(state, event, &decision).map(|hold| hold.reason).unwrap_or_default();
     let failure = match decision.comment.as_str() {
         "" => format!("rejected by {}; it was held because: {reason}", decision.by),
@@ -303,7 +307,7 @@ pub(crate) fn reject(
         return Ok(());
     }
     crate::runs::finish_event(state, event.id, EventEnd::Discarded, Some(&failure));
-    if let Some(file) = event.file() {
+    if let Some(file) = event.file().filter(|_| !(was_delivered && hides_shared_copy)) {
         transfers::keep_fault(state, file.transfer, Some(FileFault::Refused));
         // The sender still owes a good file.
         expectations::withdraw_arrival(state, file.transfer);

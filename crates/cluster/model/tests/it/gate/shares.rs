@@ -446,3 +446,81 @@ fn a_cluster_that_asks_holds_an_original_that_enters_a_share_with_its_result() {
         );
     }
 }
+
+/// The route has shared and paid the file, and has shared it again after a resubmission. Its `hold` step has then stopped it.
+fn held_after_second_copy() -> (State, EventId) {
+    let mut state =
+        sharing(vec![action(ActionKind::Guard), action(ActionKind::Copy), action(ActionKind::Hold), send()]);
+    let first = payment(&mut state, 1);
+    share_and_hold(&mut state, first, "out/x");
+    assert!(release(&mut state, first, 0) && deliver(&mut state, first));
+
+    apply(&mut state, [resubmit(1)]);
+    let second = claimed(&mut state, 1, 1)[0];
+    change(&mut state, second, RunChange::Guard(Box::new(with_id("1"))));
+    share_and_hold(&mut state, second, "out/y");
+    (state, second)
+}
+
+/// Releases the holds that precede the copy.
+fn share_and_hold(state: &mut State, id: EventId, target: &str) {
+    while state.runs.hold(id).is_some() || propose(state, id, place(&[target], false)) == STOPPED {
+        if matches!(event(state, id).state, EventState::Leased(_)) {
+            ended(state, id, WorkEnd::Returned);
+        }
+        assert!(release(state, id, gate::earlier_copies(state, event(state, id)).count));
+    }
+    change(state, id, RunChange::Hold(HoldRequest { reason: "check".to_owned(), earlier: None, repeats_step: false }));
+    ended(state, id, WorkEnd::Returned);
+}
+
+#[test]
+fn a_second_copy_is_a_repetition_only_once_it_is_readable() {
+    let (held, id) = held_after_second_copy();
+    let held = crate::snapshots::golden_state("snapshot-v43-withheld-repeat.bin", &held);
+    let consent = decision(&held, id, gate::earlier_copies(&held, event(&held, id)).count);
+    assert_eq!(so_far(&held).total.delivered_again.count, 0);
+
+    for action in [EventAction::Release(consent.clone()), EventAction::Reject(consent), EventAction::Cancel] {
+        let is_released = matches!(action, EventAction::Release(_));
+        let mut state = reloaded(&held);
+        state.apply(&operate(id, action.clone())).unwrap();
+        assert_eq!(is_withheld(&state, "payments/y"), !is_released, "{action:?}");
+        assert_eq!(so_far(&state).total.delivered_again.count, u64::from(is_released), "{action:?}");
+    }
+}
+
+#[test]
+fn rejecting_a_second_copy_does_not_blame_the_sender_of_a_paid_file() {
+    let (mut state, id) = held_after_second_copy();
+    state.apply(&operate(id, EventAction::Reject(decision(&state, id, 0)))).unwrap();
+    assert_eq!(super::later_runs::upload(&state).last_fault(), None);
+
+    assert!(state.apply(&resubmit(1)).is_err());
+    apply(&mut state, ["out/x", "out/y"].map(|file| super::later_runs::remove("a", file)));
+    let paid = gate::own_copies(&state, TransferId(1));
+    apply(&mut state, [resubmit(1)]);
+    assert_eq!(gate::own_copies(&state, TransferId(1)), paid.map(|copies| copies - 1));
+}
+
+#[test]
+fn a_released_twin_is_a_repetition_only_once_it_is_readable() {
+    for is_released in [true, false] {
+        let mut state = sharing([ActionKind::Guard, ActionKind::Copy, ActionKind::Hold].map(action).to_vec());
+        let first = payment(&mut state, 1);
+        share_and_hold(&mut state, first, "out/x");
+        assert!(release(&mut state, first, 0));
+        ended(&mut state, first, WorkEnd::Done);
+
+        let second = payment(&mut state, 2);
+        share_and_hold(&mut state, second, "out/y");
+        if is_released {
+            let copies = gate::earlier_copies(&state, event(&state, second)).count;
+            assert!(release(&mut state, second, copies));
+        } else {
+            state.apply(&operate(second, EventAction::Reject(decision(&state, second, 0)))).unwrap();
+        }
+        assert_eq!(so_far(&state).total.delivered_again.count, u64::from(is_released));
+        assert!(!is_withheld(&state, "payments/x"));
+    }
+}
