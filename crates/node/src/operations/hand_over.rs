@@ -98,7 +98,7 @@ fn may_lead(to: NodeId, own: NodeId, status: &Status, state: &State) -> Result<(
         return Err(NodeProblem::unavailable(format!("node {to} has not answered the primary")).remedy("try again"));
     };
     if has + LAG_MAX < last {
-        let detail = format!("node {to} is {} entries behind", last - has);
+        let detail = format!("node {to} has not confirmed the last {} entries", last - has);
         return Err(NodeProblem::wrong_state(detail).remedy("wait until it has caught up: flotilla status"));
     }
     Ok(())
