@@ -98,11 +98,13 @@ fn has_current_rejection(row: &Transfer) -> bool {
     row.is_rejected() && row.holds().last().is_some_and(|hold| Some(hold.event) >= row.event)
 }
 
-/// Whether a site or another account has a file whose work has a problem. A fault that a step has found takes precedence: such a file
+/// Whether a site, a shared folder or another account has a file whose work has a problem. A fault that a step has found takes precedence: such a file
 /// may only have been put aside, and its sender has to correct it.
 pub(crate) fn is_partly_delivered(state: &State, row: &Transfer) -> bool {
     let is_at_site = row.names().iter().any(|name| matches!(name.place, NameScope::Site { sent_ms: Some(_), .. }));
-    (is_at_site || !row.receivers().is_empty()) && (has_current_rejection(row) || known_fault(state, row).is_none())
+    let has_left =
+        is_at_site || !row.receivers().is_empty() || flotilla_model::gate::was_readable_in_share(state, row.id);
+    has_left && (has_current_rejection(row) || known_fault(state, row).is_none())
 }
 
 /// The transfer's standing, and the reason as far as the reader may know it. The log also calls a file processed while work on it has not

@@ -12,7 +12,7 @@ use crate::names::{AccountName, FilePath};
 use crate::runs::{self, FileFault};
 use crate::state::State;
 use crate::tracking::{Activity, TransferChange};
-use crate::transfers::Transfer;
+use crate::transfers::{Transfer, TransferState};
 
 /// The account's newest transfers, and its newest actions, among which a new expectation looks.
 const EARLIER_UPLOADS_MAX: usize = 200;
@@ -24,8 +24,17 @@ fn is_faulty(state: &State, row: &Transfer) -> bool {
     row.state.is_failure() && fault.is_some_and(|fault| fault != FileFault::IncompleteSet)
 }
 
+/// Rejecting a further copy in a shared folder bars the delivered file too, but records no fault.
+fn is_only_repetition_rejected(row: &Transfer) -> bool {
+    row.state == TransferState::FailedSubtransmission
+        && row.last_fault().is_none()
+        && !row.has_withdrawal()
+        && row.resubmitted_from(0).is_some()
+        && row.holds().last().is_some_and(|hold| Some(hold.event) == row.event)
+}
+
 fn is_sound(state: &State, row: &Transfer, path: &FilePath) -> bool {
-    !is_faulty(state, row) && !row.is_rejected() && can_count(state, row, path)
+    !is_faulty(state, row) && (!row.is_rejected() || is_only_repetition_rejected(row)) && can_count(state, row, path)
 }
 
 /// The file that has come from another account with this action.

@@ -228,7 +228,7 @@ fn fate_in_words(state: &State, file: TransferId, event: &EventRecord) -> BTreeS
         let part =
             if has_parts && record.end != Some(RunEnd::Completed) { "some, but perhaps not all, of " } else { "" };
         let verb = if record.end == Some(RunEnd::InDoubt) { "may have been" } else { "was" };
-        let times = match record.times - record.withheld_repeats {
+        let times = match record.times.saturating_sub(record.withheld_repeats) {
             ..=1 => String::new(),
             times if is_split => format!(" in {times} deliveries, which may be of different parts"),
             times => format!(" {times} times"),

@@ -383,7 +383,7 @@ pub(crate) fn delivered_twin(
 }
 
 /// Whether the run delivers its files for good. A webhook or a copy may only announce a file that a schedule is going to send.
-fn is_last_run(state: &State, event: &EventRecord) -> bool {
+pub(crate) fn is_last_run(state: &State, event: &EventRecord) -> bool {
     let is_awaited = || event.file().is_some_and(|file| wait_for_run(state, &event.account, &file.path).is_some());
     passing_steps(&event.route.steps)
         .any(|step| matches!(step.kind(), "send" | "publish") || step.is_move() || !is_awaited())

@@ -114,7 +114,7 @@ pub(crate) use consent::{
 };
 pub(crate) use continuations::{GrowingFile, note_detour};
 pub(crate) use copies::{
-    RefusedCopy, delivered_twin, end_run, has_delivered_all, has_finished_last_send, has_only_other_sites,
+    RefusedCopy, delivered_twin, end_run, has_delivered_all, has_finished_last_send, has_only_other_sites, is_last_run,
     lacks_only_report, note_late_confirmation, note_late_refusal, only_twin_at, proves_absence, repeats_other_part,
 };
 pub use downloads::depends_on_download;
@@ -167,7 +167,8 @@ pub(crate) use verdicts::{
     checks_of, is_only_doubted, is_withheld, note_cancellation, note_checks, note_guard, note_guest_file,
     note_lost_name, note_resubmission, note_unchecked_name, reopened_file, withdraw_file, withdraw_folder,
 };
-pub(crate) use withheld_copies::{CopySearch, note_readable_copies, stopped_copy, was_readable_in_share};
+pub use withheld_copies::was_readable_in_share;
+pub(crate) use withheld_copies::{CopySearch, note_readable_copies, stopped_copy};
 
 /// The standings of files and their deliveries.
 #[derive(Clone, Default)]

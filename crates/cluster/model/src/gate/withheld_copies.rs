@@ -56,7 +56,12 @@ pub(super) fn has_withheld_copy(state: &State, file: TransferId) -> bool {
 
 /// Takes the copies that were never readable out of the record.
 fn forget_copies(state: &mut State, key: &DeliveryKey) {
-    if state.gate.deliveries.get(key).is_some_and(|record| record.is_withheld) {
+    if state
+        .gate
+        .deliveries
+        .get(key)
+        .is_some_and(|record| record.is_withheld || record.times <= record.withheld_repeats)
+    {
         state.gate.deliveries.remove(key);
     } else {
         state.gate.deliveries.update(key, |record| record.times -= std::mem::take(&mut record.withheld_repeats));
@@ -74,14 +79,26 @@ pub(crate) enum CopySearch {
     Unknown,
 }
 
+/// The time before which the file's copies in the shared folder were all readable. A moved file keeps its time, so only `copy` has one.
+fn readable_until_ms(state: &State, event: &EventRecord, key: &DeliveryKey) -> u64 {
+    let is_own_repeat = state.gate.deliveries.get(key).is_some_and(|record| {
+        let is_copied = event.route.steps.get(record.step as usize).is_some_and(|step| step.kind() == "copy");
+        !record.is_withheld && record.withheld_repeats == 1 && record.run == event.id && is_copied
+    });
+    if is_own_repeat { event.created_ms } else { 0 }
+}
+
 /// A row keeps no name from the move of a folder, so the shared folder is searched unless a known name has the copy.
-fn search_copy(state: &State, key: &DeliveryKey) -> CopySearch {
+fn search_copy(state: &State, key: &DeliveryKey, since_ms: u64) -> CopySearch {
     let Recipient::SharedFolder(digest) = key.recipient else { return CopySearch::Gone };
     let Some(share) = share_with_digest(state, digest) else { return CopySearch::Unknown };
     let row = state.transfer(key.file);
     let upload = row.map(|row| state.place(&row.account, row.path.as_str()));
     let is_copy = |at: &OwnedPath<'_>, entry: &FileRecord| {
-        state.gate.is_contained_in(key.file, entry) && at.is_within(&share) && upload.as_ref() != Some(at)
+        entry.arrived_ms >= since_ms
+            && state.gate.is_contained_in(key.file, entry)
+            && at.is_within(&share)
+            && upload.as_ref() != Some(at)
     };
     for name in row.into_iter().flat_map(|row| row.names()) {
         if let NameScope::Account(account) = &name.place
@@ -107,11 +124,11 @@ fn search_copy(state: &State, key: &DeliveryKey) -> CopySearch {
 /// A copy of a stopped file that a resubmission would make readable beside its new one.
 pub(crate) fn stopped_copy(state: &State, file: TransferId) -> CopySearch {
     let keys = withheld_copies(state, file);
-    let mut found = keys.iter().filter(|_| state.gate.has_bar(file)).map(|key| search_copy(state, key));
+    let mut found = keys.iter().filter(|_| state.gate.has_bar(file)).map(|key| search_copy(state, key, 0));
     found.find(|one| !matches!(one, CopySearch::Gone)).unwrap_or(CopySearch::Gone)
 }
 
-pub(crate) fn was_readable_in_share(state: &State, file: TransferId) -> bool {
+pub fn was_readable_in_share(state: &State, file: TransferId) -> bool {
     let mut records = state.gate.records_of(file);
     records.any(|(key, record)| matches!(key.recipient, Recipient::SharedFolder(_)) && !record.is_withheld)
 }
@@ -128,8 +145,10 @@ pub(crate) fn note_readable_copies(state: &mut State, event: &EventRecord) {
         if copies.is_empty() || super::is_withheld(state, file, None) || awaits_check(state, event, step, file) {
             continue;
         }
-        for key in copies.extract_if(.., |key| matches!(search_copy(state, key), CopySearch::Gone)).collect::<Vec<_>>()
-        {
+        let is_gone = |key: &mut DeliveryKey| {
+            matches!(search_copy(state, key, readable_until_ms(state, event, key)), CopySearch::Gone)
+        };
+        for key in copies.extract_if(.., is_gone).collect::<Vec<_>>() {
             forget_copies(state, &key);
         }
         report_copies(state, event, step, file, &copies);

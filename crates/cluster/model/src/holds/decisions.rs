@@ -281,7 +281,8 @@ pub(crate) fn reject(
     let decision = decision_about(state, event, request, position, by)?;
     let repeats_processed = state.runs.run_notes(event.id).is_some_and(|notes| notes.repeats_processed);
     let is_repetition = is_only_repetition(state, event);
-    let was_delivered = repeats_delivered_file(state, event);
+    let was_delivered =
+        repeats_delivered_file(state, event) && (gate::is_last_run(state, event) || is_finally_shared(state, event));
     let reason = record(state, event, &decision).map(|hold| hold.reason).unwrap_or_default();
     let failure = match decision.comment.as_str() {
         "" => format!("rejected by {}; it was held because: {reason}", decision.by),

@@ -86,6 +86,16 @@ pub(crate) fn judge_for(state: &mut State, account: &str, owner: &str) -> Deadli
     }
 }
 
+/// The number of files that an expectation counts if it is set after their arrival.
+pub(crate) fn earlier_uploads(state: &State, account: &str) -> usize {
+    let mut state = state.clone();
+    apply(&mut state, [put(account, ExpectedFiles { count: 1, ..ExpectedFiles::default() })]);
+    let versions = (state.expectations.get(&daily(account)).unwrap().version, 0);
+    let times = times(DAY).map(|times| DeadlineTimes { opens_ms: 1, ..times });
+    apply(&mut state, [advance(account, account, Some(DeadlinePlan { versions, after_ms: 0, times }))]);
+    shown(&mut state, account).1
+}
+
 fn shown(state: &mut State, account: &str) -> (DeadlineState, usize) {
     let watch = judge_for(state, account, account);
     watch.shown(state.clock_ms()).map(|deadline| (deadline.state, deadline.files.len())).unwrap()

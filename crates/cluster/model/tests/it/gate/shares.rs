@@ -144,6 +144,7 @@ fn a_rejected_copy_that_was_never_readable_is_no_delivery() {
     state.apply(&operate(id, EventAction::Reject(decision(&state, id, 0)))).unwrap();
     assert_eq!(transfers::sites_despite_problem(&state, super::later_runs::upload(&state)), [] as [&str; 0]);
     assert_eq!(counts(&so_far(&state)), [0, 1, 0, 0, 1, 0]);
+    assert_eq!(crate::expectations::earlier_uploads(&state, "a"), 0);
 
     apply(&mut state, [crate::folders::relocate("a", "out/day", "out/old")]);
     let refusal = state.apply(&resubmit(1)).unwrap_err().to_string();
@@ -455,7 +456,8 @@ fn held_after_second_copy() -> (State, EventId) {
     share_and_hold(&mut state, first, "out/x");
     assert!(release(&mut state, first, 0) && deliver(&mut state, first));
 
-    apply(&mut state, [resubmit(1)]);
+    let later = Command::Tick { now_ms: state.clock_ms() + 1 };
+    apply(&mut state, [later, resubmit(1)]);
     let second = claimed(&mut state, 1, 1)[0];
     change(&mut state, second, RunChange::Guard(Box::new(with_id("1"))));
     share_and_hold(&mut state, second, "out/y");
@@ -495,6 +497,7 @@ fn rejecting_a_second_copy_does_not_blame_the_sender_of_a_paid_file() {
     let (mut state, id) = held_after_second_copy();
     state.apply(&operate(id, EventAction::Reject(decision(&state, id, 0)))).unwrap();
     assert_eq!(super::later_runs::upload(&state).last_fault(), None);
+    assert_eq!(crate::expectations::earlier_uploads(&state, "a"), 1);
 
     assert!(state.apply(&resubmit(1)).is_err());
     apply(&mut state, ["out/x", "out/y"].map(|file| super::later_runs::remove("a", file)));
@@ -522,5 +525,16 @@ fn a_released_twin_is_a_repetition_only_once_it_is_readable() {
         }
         assert_eq!(so_far(&state).total.delivered_again.count, u64::from(is_released));
         assert!(!is_withheld(&state, "payments/x"));
+    }
+}
+
+#[test]
+fn a_second_copy_that_is_deleted_before_its_checks_is_no_repetition() {
+    for (deleted, repetitions) in [("out/y", 0), ("out/x", 1)] {
+        let (mut state, id) = held_after_second_copy();
+        apply(&mut state, [super::later_runs::remove("a", deleted)]);
+        let copies = gate::earlier_copies(&state, event(&state, id)).count;
+        assert!(release(&mut state, id, copies));
+        assert_eq!(so_far(&state).total.delivered_again.count, repetitions, "{deleted}");
     }
 }
