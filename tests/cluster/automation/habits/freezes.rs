@@ -91,6 +91,15 @@ impl FreezeCase {
         }
     }
 
+    fn step(self, site: &str) -> Value {
+        match self.job {
+            Job::Send | Job::Resume => json!({ "type": "send", "site": site }),
+            Job::Replace => json!({ "type": "send", "site": site, "replaces": true }),
+            Job::FetchAndDelete => json!({ "type": "fetch", "site": site, "stable_for": "0s", "deletes": true }),
+            Job::FetchAndMove => json!({ "type": "fetch", "site": site, "stable_for": "0s", "move_to": "done" }),
+        }
+    }
+
     fn habits(self) -> Vec<Habit> {
         let answer = FaultAnswer::Disconnect;
         match self.job {
@@ -202,7 +211,7 @@ impl Scene {
     pub(super) async fn received(&self, name: &str) -> Result<Vec<u64>> {
         let transfers: Page<TransferView> =
             self.rest(Method::GET, &format!("logs/transfers?account={name}"), None).await?;
-        Ok(transfers.items.iter().map(|row| row.size_bytes).collect())
+        Ok(transfers.items.iter().filter(|row| !row.blob.is_empty()).map(|row| row.size_bytes).collect())
     }
 
     async fn begin_cases(&self, prefix: &str, cases: &[FreezeCase]) -> Result<Vec<BegunCase>> {
@@ -211,19 +220,13 @@ impl Scene {
             let name = format!("{prefix}-{number}");
             let server = HabitServer::start(case.kind, &case.habits()).await?;
             case.hold.into_iter().for_each(|(request, part)| server.hold(request, part));
-            let step = match case.job {
-                Job::Send | Job::Resume => json!({ "type": "send", "site": name }),
-                Job::Replace => json!({ "type": "send", "site": name, "replaces": true }),
-                Job::FetchAndDelete => json!({ "type": "fetch", "site": name, "stable_for": "0s", "deletes": true }),
-                Job::FetchAndMove => json!({ "type": "fetch", "site": name, "stable_for": "0s", "move_to": "done" }),
-            };
             match case.job {
                 Job::Send | Job::Resume => {}
                 Job::Replace => server.put(FILE, "an earlier file"),
                 Job::FetchAndDelete | Job::FetchAndMove => server.put(FILE, contents()),
             }
             self.add_site(&name, &server, json!({ "timeout": "5m" })).await?;
-            self.start_step(&name, step, case.sends().then(contents)).await?;
+            self.start_step(&name, case.step(&name), case.sends().then(contents)).await?;
             begun.push(BegunCase { case, name, server });
         }
         Ok(begun)
@@ -282,6 +285,12 @@ impl Scene {
                 let has_arrived = server.ledger().remaining.get(FILE.as_bytes()) == Some(&contents());
                 let answer = if has_arrived { "--happened" } else { "--do-it-again" };
                 self.run(&format!("queue resolve {} {answer}", event.id)).await?;
+            } else if event.reason.as_ref().is_some_and(|reason| reason.contains("its removal got no answer")) {
+                // Only an operator can know that the file is no identical next message.
+                self.run(&format!("queue discard {}", event.id)).await?;
+                let mut step = case.step(&event.account);
+                step["skip_second_read"] = true.into();
+                self.start_step(&event.account, step, None).await?;
             } else {
                 breaches.push(format!("{case:?}: {}: {:?}", event.state, event.reason));
                 let verb = if event.state == "dead" { "discard" } else { "resolve --happened" };

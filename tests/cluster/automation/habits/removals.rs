@@ -1,7 +1,7 @@
 //! Removals that expose a next message, get no answer, or have no effect.
 
 use anyhow::Result;
-use flotilla_test_servers::habits::{Fault, FaultAnswer, Habit, Operation};
+use flotilla_test_servers::habits::{Fault, FaultAnswer, Habit, HabitServer, Operation};
 
 use super::monitors::{contents, dead_letters, monitor, run};
 use crate::common::Scene;
@@ -169,17 +169,40 @@ async fn an_identical_message_in_a_known_mailbox_survives_a_crash_during_the_rem
 }
 
 #[tokio::test]
+async fn identical_contents_stay_after_a_crash_during_their_removal() -> Result<()> {
+    let mut scene = Scene::automated(1, &[]).await?;
+    let server = crash_during_removal(&mut scene).await?;
+    scene.drained(0).await?;
+    run(&scene, "a1").await?;
+    assert!(dead_letters(&scene).await?.contains("its removal got no answer"));
+    assert_eq!(server.ledger().remaining.len(), 1);
+
+    let step = "fetch site=a1 deletes skip_second_read stable_for=0s";
+    scene.run(&format!("schedule set alice a1 --every 1m --paused --step '{step}'")).await?;
+    run(&scene, "a1").await?;
+    assert!(server.ledger().remaining.is_empty());
+    assert_eq!(contents(&scene).await?, ["a1"]);
+    Ok(())
+}
+
+#[tokio::test]
 async fn the_result_names_identical_contents_after_a_crash_during_the_removal() -> Result<()> {
     let mut scene = Scene::automated(1, &[]).await?;
+    scene.run("param set Delivery.whenInDoubt deliver").await?;
+    crash_during_removal(&mut scene).await?;
+    scene.shows("schedule show alice a1", "how many were sent").await?;
+    assert_eq!(contents(&scene).await?, ["a1"]);
+    Ok(())
+}
+
+async fn crash_during_removal(scene: &mut Scene) -> Result<HabitServer> {
     let silence = Habit::Withholds(Operation::Delete, 0);
-    let server = monitor(&scene, "a1", &[Habit::FrozenTime, silence]).await?;
+    let server = monitor(scene, "a1", &[Habit::FrozenTime, silence]).await?;
     scene.run("integration change a1 timeout=5m").await?;
     scene.run("schedule run alice a1").await?;
     let is_asked = async || Ok(server.ledger().requests.contains_key(&Operation::Delete).then_some(()));
     flotilla_local_cluster::wait_until("the deletion hangs", crate::common::DEADLINE, is_asked).await?;
     server.give_up(silence);
     scene.crash(0).await?;
-    scene.shows("schedule show alice a1", "how many were sent").await?;
-    assert_eq!(contents(&scene).await?, ["a1"]);
-    Ok(())
+    Ok(server)
 }

@@ -59,13 +59,14 @@ impl Runs {
         }
     }
 
-    /// A mark is a row without contents. No listing uses its source, so only marks of unseen names are ever forgotten.
+    /// A mark is a row without contents. No listing uses its source, so only marks of unseen names and open removals are ever forgotten.
     pub(super) fn mark_at_site(&mut self, key: (Sha256, Sha256), version: Sha256, now_ms: u64) {
         let row = FetchedFile { version, blob: BlobId(0), fate: RemoteFate::Present, since_ms: 0, checksum: None };
-        if key.0 != FetchedFile::UNSEEN_NAMES {
-            self.fetched.insert(key, row);
-        } else if version == FetchedFile::FREE_NAME {
+        let is_temporary = [FetchedFile::UNSEEN_NAMES, FetchedFile::OPEN_REMOVALS].contains(&key.0);
+        if is_temporary && version == FetchedFile::FREE_NAME {
             self.take_mark(key.0, key.1);
+        } else if key.0 != FetchedFile::UNSEEN_NAMES {
+            self.fetched.insert(key, row);
         } else {
             let version = self.user_of_unseen_name(key.1, now_ms).unwrap_or(version);
             self.forget_unseen_names(key.1, now_ms);

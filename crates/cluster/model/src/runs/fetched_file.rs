@@ -30,7 +30,9 @@ impl FetchedFile {
     /// The source of the marks for names that `send` has used in a folder that shows no files. The value of a mark stands for the delivery,
     /// and the first one keeps the name.
     pub const UNSEEN_NAMES: Sha256 = Sha256([0xfc; 32]);
-    /// The value that frees such a name.
+    /// The source of the marks for removals whose outcome is not recorded yet. The name of a mark stands for the stored contents.
+    pub const OPEN_REMOVALS: Sha256 = Sha256([0xfb; 32]);
+    /// The value that removes a mark of the last two sources.
     pub const FREE_NAME: Sha256 = Sha256([0; 32]);
 
     /// Whether a further version with these contents may be the same file with another time. Empty files are signals, and always equal.

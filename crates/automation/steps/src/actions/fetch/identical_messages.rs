@@ -16,8 +16,8 @@ use super::tally::Tally;
 
 pub(super) const TOO_MANY_REPEATS: &str = "left at the site, because the same contents have followed each removal. \
     Ask the partner how many were sent, release or reject the held copies, and remove the file at the site";
-pub(super) const UNANSWERED: &str = "left at the site: its removal got no answer, so this may be a second message with the same \
-    contents. If the server is no mailbox, set the step's `skip_second_read`. Otherwise ask the partner how many were sent, \
+pub(super) const UNANSWERED: &str = "left at the site: its removal got no answer or was interrupted, so this may be a second message \
+    with the same contents. If the server is no mailbox, set the step's `skip_second_read`. Otherwise ask the partner how many were sent, \
     upload the stored file again if it is due twice, and remove the file at the site";
 
 impl Fetching<'_> {
@@ -108,7 +108,7 @@ impl Fetching<'_> {
 
     /// Whether only a person can tell the stored file from an identical message behind a removal without an answer.
     pub(super) fn doubts_removal(&self, session: &Session, path: &str, blob: BlobId) -> bool {
-        self.marks_blob(self.unanswered_mark(path), blob)
+        (self.marks_blob(self.unanswered_mark(path), blob) || self.has_abandoned_removal(blob))
             && self.can_hold_files()
             && self.tests_downloads(session, path)
     }

@@ -19,6 +19,7 @@
 //! | `removal` | `deletes` and `move_to` |
 //! | `mailboxes` | folders in which a download may expose the next message |
 //! | `identical_messages` | a next message that has the stored contents |
+//! | `open_removals` | removals whose outcome a lost node has not recorded |
 //! | `tested`, `risks` | the step in a test on a copy, and the risks that no run can detect |
 //! | `tally` | the outcome of each file, and the report |
 
@@ -34,6 +35,7 @@ mod losses;
 mod lost_period;
 mod mailboxes;
 mod one_file;
+mod open_removals;
 mod other_steps;
 mod pace;
 mod record;

@@ -322,7 +322,7 @@ impl Fetching<'_> {
                 } else {
                     tally.remark(path, "its contents are already stored");
                 }
-                // A node that is lost during a removal leaves no record of it.
+                // Only tested folders have a record of the removals that a lost node has requested.
                 let may_follow_removal = self.removes() && session.may_be_mailbox() && !self.step.skip_second_read;
                 if matches!(download.after, After::Gone)
                     || may_follow_removal
@@ -379,6 +379,7 @@ impl Fetching<'_> {
             _ if self.removes() && self.doubts_removal(session, &download.file.path, blob) => {
                 Removal::Refused(UNANSWERED)
             }
+            _ if self.removes() && self.is_removed_elsewhere(blob) => Removal::Postponed,
             After::Unproven(_) if blob == download.blob => Removal::Postponed,
             _ if self.removes() && download.is_end_assumed => Removal::Refused(UNCONFIRMED),
             After::Unproven(now) => Removal::Allowed(now.clone()),

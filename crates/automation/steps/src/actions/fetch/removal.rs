@@ -81,6 +81,7 @@ impl Fetching<'_> {
         let files = tasks.iter().filter_map(|task| task.file.as_ref());
         let announced: Vec<_> = files.map(|(file, blob)| (file.path.as_str(), *blob)).collect();
         self.announce_removals(&announced).await?;
+        self.open_removals(session, &announced).await?;
         let results = join_all(tasks.iter().map(|task| self.try_task(session, task))).await;
         let mut gone = Vec::new();
         for (task, result) in tasks.iter().zip(&results) {
@@ -95,6 +96,7 @@ impl Fetching<'_> {
             }
         }
         self.note_deleted(&gone).await?;
+        self.close_removals(&announced).await?;
         for (task, (of_marker, of_file)) in tasks.iter().zip(results) {
             if let (Some(marker), Err(error)) = (task.marker, of_marker) {
                 self.count(error.into(), marker, "the marker stays at the site: ", tally).await?;
@@ -209,15 +211,21 @@ impl Fetching<'_> {
                 if !self.remains(session, file, blob, session.presence(file).await?, tally).await? {
                     return Ok(());
                 }
-                self.announce_removals(&[(&file.path, blob)]).await?;
+                let announced = [(file.path.as_str(), blob)];
+                self.announce_removals(&announced).await?;
+                self.open_removals(session, &announced).await?;
                 if let Err(error) = self.clear_away(session, &file.path, MovedName::WithTime).await {
                     self.note_failed_removal(session, &file.path, blob, &error).await?;
+                    self.close_removals(&announced).await?;
                     return Err(error.into());
                 }
                 let presence = session.presence_after_removal(file).await.unwrap_or(Presence::Gone);
                 if matches!(presence, Presence::Unchanged(_)) {
                     self.note_removal(session, &file.path, blob).await?;
+                } else {
+                    self.note_deleted(&[(file, blob)]).await?;
                 }
+                self.close_removals(&announced).await?;
                 presence
             }
             // Other files may have been read since the check.
