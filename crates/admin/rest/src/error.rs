@@ -188,7 +188,8 @@ fn code_of(rejection: &Rejection) -> Code {
         R::Transfers(
             flotilla_model::NotOneDelivery { .. }
             | flotilla_model::ResendUnderWay { .. }
-            | flotilla_model::StoppedCopiesRemain { .. },
+            | flotilla_model::StoppedCopiesRemain { .. }
+            | flotilla_model::SharedBeforeChecks { .. },
         )
         | R::Files(flotilla_model::FileHeld { .. }) => Code::WrongState,
         R::Partners(AccountNamed { .. }) => Code::AccountInUse,

@@ -213,6 +213,7 @@ numbered! {
         NotOneDelivery = 157,
         ResendUnderWay = 158,
         StoppedCopiesRemain = 196,
+        SharedBeforeChecks = 197,
     }
     Audit(AuditRejection) {
         TooManyAuditLowerings = 143,

@@ -34,6 +34,7 @@ pub(crate) fn resubmit_transfer(
         _ => Rejection::Routes(NoRoute { account: row.account.clone() }),
     };
     let route = state.route_for(&row.account, &arrival, state.contents.held().get(&row.blob)).ok_or_else(no_route)?;
+    crate::gate::check_repeated_sharing(state, &row, &route)?;
     crate::outcomes::check_no_stopped_copies(state, &row, &route)?;
     let former = dead_letter_of(state, &row)?;
     if !state.contents.has_contents(row.blob) {

@@ -18,6 +18,7 @@
 //! | `share_entries` | steps that deliver by writing into a shared folder |
 //! | `sender_entries` | moves and copies into a shared folder by the sender itself |
 //! | `shared_uploads` | guarded uploads that are delivered by becoming readable |
+//! | `shared_again` | further runs of a file that has been readable in a shared folder |
 //! | `withheld_copies` | copies that enter a shared folder before their checks |
 //! | `shares` | twins that other accounts may have downloaded |
 //! | `later_runs` | files that await a schedule which shares them, or their shared folder's owner |
@@ -82,6 +83,7 @@ mod same_folder;
 mod sender_entries;
 mod served_folders;
 mod share_entries;
+mod shared_again;
 mod shared_uploads;
 mod shares;
 pub(crate) mod snapshot;
@@ -151,6 +153,7 @@ pub(crate) use refusals::has_failed_to_send;
 pub(crate) use repeated_results::{is_doubled_without_guard, repeated_results};
 pub(crate) use sender_entries::{FolderEntries, SenderEntry};
 pub(crate) use served_folders::ServedFolders;
+pub(crate) use shared_again::{check_repeated_sharing, is_finally_shared, repeating_step, stays_readable};
 pub(crate) use shared_uploads::{
     is_release_outdated, note_readable_upload, note_unread_upload, unread_upload, unshared_upload,
 };

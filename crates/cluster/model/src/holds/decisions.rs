@@ -6,7 +6,6 @@ use crate::audit::SYSTEM;
 use crate::author::{Author, approvers_in};
 use crate::gate::{self, Bar};
 use crate::ids::{EventId, TransferId};
-use crate::names::FilePath;
 use crate::outcome::Rejection;
 use crate::queue::{DecisionRequest, EventEnd, EventRecord, EventState};
 use crate::routes::{Step, passing_steps};
@@ -238,7 +237,7 @@ fn is_only_repetition(state: &State, event: &EventRecord) -> bool {
 fn repeats_delivered_file(state: &State, event: &EventRecord) -> bool {
     let repeats_processed = state.runs.run_notes(event.id).is_some_and(|notes| notes.repeats_processed);
     // A processed file whose route only checks it may still wait for its schedule.
-    repeats_processed && (passing_steps(&event.route.steps).next().is_some() || is_finally_shared(state, event))
+    repeats_processed && (passing_steps(&event.route.steps).next().is_some() || gate::is_finally_shared(state, event))
 }
 
 /// Whether the held run has put a further copy into a shared folder, which only a bar can keep unreadable.
@@ -246,20 +245,6 @@ fn has_shared_before_check(state: &State, event: &EventRecord) -> bool {
     let Some((file, hold)) = event.file().zip(state.runs.hold(event.id)) else { return false };
     gate::has_entered_share_in(state, file.transfer, event.id)
         && event.route.steps.iter().skip(hold.step as usize).any(Step::is_check)
-}
-
-/// Whether an earlier run has made the upload readable in a shared folder, where a bar would hide it, and no payment is still ahead.
-fn is_finally_shared(state: &State, event: &EventRecord) -> bool {
-    let Some(own) = event.file().filter(|own| gate::was_readable_in_share(state, own.transfer)) else { return false };
-    let file = own.transfer;
-    let is_awaited = |path: &FilePath| {
-        state.file(&event.account, path).is_some_and(|entry| entry.transfer == file)
-            && (gate::is_awaited_at(state, &event.account, path, file)
-                || gate::awaits_other_owner(state, &event.account, path, file))
-    };
-    let mut names =
-        state.transfer(file).into_iter().flat_map(|row| row.names()).map(|name| &name.path).chain([&own.path]);
-    !gate::has_waiting_part(state, file) && (gate::has_gone_beyond_shares(state, file) || !names.any(is_awaited))
 }
 
 /// The files that no run may deliver once the held event is rejected.
@@ -281,8 +266,8 @@ pub(crate) fn reject(
     let decision = decision_about(state, event, request, position, by)?;
     let repeats_processed = state.runs.run_notes(event.id).is_some_and(|notes| notes.repeats_processed);
     let is_repetition = is_only_repetition(state, event);
-    let was_delivered =
-        repeats_delivered_file(state, event) && (gate::is_last_run(state, event) || is_finally_shared(state, event));
+    let was_delivered = repeats_delivered_file(state, event)
+        && (gate::is_last_run(state, event) || gate::is_finally_shared(state, event));
     let reason = record(state, event, &decision).map(|hold| hold.reason).unwrap_or_default();
     let failure = match decision.comment.as_str() {
         "" => format!("rejected by {}; it was held because: {reason}", decision.by),

@@ -130,13 +130,16 @@ pub(super) fn lack_of_route<'a>(row: &Transfer, mark: Option<&'a Undelivered>) -
 }
 
 fn facts_of_own_run(state: &State, event: &EventRecord, occasion: Occasion) -> Vec<FactKind> {
-    let steps = deliveries_from(state, &event.account, &event.route, 0);
+    let mut steps = deliveries_from(state, &event.account, &event.route, 0);
     let awaited = match event.file() {
         Some(file) if steps.is_empty() => {
             LaterRuns::of(state, &event.account).awaiting(std::slice::from_ref(&file.path))
         }
         _ => Vec::new(),
     };
+    if steps.is_empty() && awaited.is_empty() && occasion == Occasion::Resubmission {
+        steps.extend(crate::gate::repeating_step(state, event).map(|step| (step, Addressee::Mailbox)));
+    }
     let mut facts = vec![owed(event, occasion, steps)];
     facts.extend(values_of_name(state, event));
     if !awaited.is_empty() {

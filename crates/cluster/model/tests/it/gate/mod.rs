@@ -56,6 +56,7 @@ mod same_folder;
 mod schedule_reach;
 mod schedules;
 mod senders;
+mod shared_again;
 mod shared_uploads;
 mod shares;
 mod sites;

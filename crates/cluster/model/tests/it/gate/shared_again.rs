@@ -1,0 +1,144 @@
+//! Further copies of a file that has been readable in a shared folder.
+
+use super::reconciliation::{counts, so_far};
+use super::shares::{finishes, is_withheld, place, sharing};
+use super::*;
+use crate::guards::resubmit;
+
+fn copy_to_share() -> Step {
+    step(ActionKind::Copy, r#""folder":"out""#)
+}
+
+#[test]
+fn a_resubmission_is_refused_if_it_would_share_the_file_again_before_a_check() {
+    let mut state = sharing(vec![action(ActionKind::Guard), copy_to_share(), action(ActionKind::Hold)]);
+    let first = payment(&mut state, 1);
+    share_and_hold(&mut state, first, "out/x");
+    assert!(release(&mut state, first, 0));
+    ended(&mut state, first, WorkEnd::Done);
+    assert!(matches!(state.apply(&resubmit(1)), Err(Rejection::Transfers(SharedBeforeChecks { .. }))));
+
+    let reordered = vec![action(ActionKind::Guard), action(ActionKind::Hold), copy_to_share()];
+    apply(&mut state, [route("a", "file.received", reordered), resubmit(1)]);
+}
+
+#[test]
+fn the_resubmission_of_a_shared_file_is_open_until_it_is_decided() {
+    for (ending, expected) in
+        [("release", [0, 2, 1, 1, 0, 0]), ("reject", [0, 2, 1, 0, 1, 0]), ("cancel", [0, 2, 1, 0, 1, 0])]
+    {
+        let mut state = sharing(guarded_with(copy_to_share()));
+        let first = payment(&mut state, 1);
+        assert!(finishes(&mut state, first, &[place(&["out/x"], false)]));
+        apply(&mut state, [resubmit(1)]);
+        let id = claimed(&mut state, 1, 1)[0];
+        change(&mut state, id, RunChange::Guard(Box::new(with_id("1"))));
+        ended(&mut state, id, WorkEnd::Returned);
+        assert_eq!(counts(&so_far(&state)), [0, 2, 1, 0, 0, 1]);
+
+        let consent = decision(&state, id, gate::earlier_copies(&state, event(&state, id)).count);
+        match ending {
+            "release" => {
+                assert!(
+                    release(&mut state, id, consent.copies) && finishes(&mut state, id, &[place(&["out/y"], false)])
+                );
+            }
+            "reject" => apply(&mut state, [operate(id, EventAction::Reject(consent))]),
+            _ => apply(&mut state, [operate(id, EventAction::Release(consent)), operate(id, EventAction::Cancel)]),
+        }
+        assert_eq!(counts(&so_far(&state)), expected, "{ending}");
+        assert!(!is_withheld(&state, "payments/x"), "{ending}");
+    }
+}
+
+/// The route has shared and paid the file, and has shared it again after a resubmission. Its `hold` step has then stopped it.
+/// The `copy` step names no folder, so the resubmission cannot foresee the share, as if that were set up during the run.
+fn held_after_second_copy() -> (State, EventId) {
+    let mut state =
+        sharing(vec![action(ActionKind::Guard), action(ActionKind::Copy), action(ActionKind::Hold), send()]);
+    let first = payment(&mut state, 1);
+    share_and_hold(&mut state, first, "out/x");
+    assert!(release(&mut state, first, 0) && deliver(&mut state, first));
+
+    let later = Command::Tick { now_ms: state.clock_ms() + 1 };
+    apply(&mut state, [later, resubmit(1)]);
+    let second = claimed(&mut state, 1, 1)[0];
+    change(&mut state, second, RunChange::Guard(Box::new(with_id("1"))));
+    share_and_hold(&mut state, second, "out/y");
+    (state, second)
+}
+
+/// Releases the holds that precede the copy.
+fn share_and_hold(state: &mut State, id: EventId, target: &str) {
+    while state.runs.hold(id).is_some() || propose(state, id, place(&[target], false)) == STOPPED {
+        if matches!(event(state, id).state, EventState::Leased(_)) {
+            ended(state, id, WorkEnd::Returned);
+        }
+        assert!(release(state, id, gate::earlier_copies(state, event(state, id)).count));
+    }
+    change(state, id, RunChange::Hold(HoldRequest { reason: "check".to_owned(), earlier: None, repeats_step: false }));
+    ended(state, id, WorkEnd::Returned);
+}
+
+#[test]
+fn a_second_copy_is_a_repetition_only_once_it_is_readable() {
+    let (held, id) = held_after_second_copy();
+    let held = crate::snapshots::golden_state("snapshot-v43-withheld-repeat.bin", &held);
+    let consent = decision(&held, id, gate::earlier_copies(&held, event(&held, id)).count);
+    assert_eq!(so_far(&held).total.delivered_again.count, 0);
+
+    for action in [EventAction::Release(consent.clone()), EventAction::Reject(consent), EventAction::Cancel] {
+        let is_released = matches!(action, EventAction::Release(_));
+        let mut state = reloaded(&held);
+        state.apply(&operate(id, action.clone())).unwrap();
+        assert_eq!(is_withheld(&state, "payments/y"), !is_released, "{action:?}");
+        assert_eq!(so_far(&state).total.delivered_again.count, u64::from(is_released), "{action:?}");
+    }
+}
+
+#[test]
+fn rejecting_a_second_copy_does_not_blame_the_sender_of_a_paid_file() {
+    let (mut state, id) = held_after_second_copy();
+    state.apply(&operate(id, EventAction::Reject(decision(&state, id, 0)))).unwrap();
+    assert_eq!(super::later_runs::upload(&state).last_fault(), None);
+    assert_eq!(crate::expectations::earlier_uploads(&state, "a"), 1);
+
+    assert!(state.apply(&resubmit(1)).is_err());
+    apply(&mut state, ["out/x", "out/y"].map(|file| super::later_runs::remove("a", file)));
+    let paid = gate::own_copies(&state, TransferId(1));
+    apply(&mut state, [resubmit(1)]);
+    assert_eq!(gate::own_copies(&state, TransferId(1)), paid.map(|copies| copies - 1));
+}
+
+#[test]
+fn a_released_twin_is_a_repetition_only_once_it_is_readable() {
+    for is_released in [true, false] {
+        let mut state = sharing([ActionKind::Guard, ActionKind::Copy, ActionKind::Hold].map(action).to_vec());
+        let first = payment(&mut state, 1);
+        share_and_hold(&mut state, first, "out/x");
+        assert!(release(&mut state, first, 0));
+        ended(&mut state, first, WorkEnd::Done);
+
+        let second = payment(&mut state, 2);
+        share_and_hold(&mut state, second, "out/y");
+        if is_released {
+            let copies = gate::earlier_copies(&state, event(&state, second)).count;
+            assert!(release(&mut state, second, copies));
+        } else {
+            state.apply(&operate(second, EventAction::Reject(decision(&state, second, 0)))).unwrap();
+        }
+        assert_eq!(so_far(&state).total.delivered_again.count, u64::from(is_released));
+        assert!(!is_withheld(&state, "payments/x"));
+    }
+}
+
+#[test]
+fn a_second_copy_that_is_deleted_before_its_checks_is_no_repetition() {
+    for (deleted, repetitions) in [("out/y", 0), ("out/x", 1)] {
+        let (mut state, id) = held_after_second_copy();
+        apply(&mut state, [super::later_runs::remove("a", deleted)]);
+        let copies = gate::earlier_copies(&state, event(&state, id)).count;
+        assert!(release(&mut state, id, copies));
+        assert_eq!(so_far(&state).total.delivered_again.count, repetitions, "{deleted}");
+    }
+}
