@@ -37,6 +37,13 @@ impl MemoryBudget {
         }
     }
 
+    /// Like `reserve`, but never waits. This suits memory that is already in use, which would pile up during a wait.
+    pub fn try_reserve(&'static self, bytes: usize) -> Result<MemoryReservation, BudgetFull> {
+        let mut reservation = self.empty_reservation();
+        reservation.grow_to(bytes.min(self.total_bytes as usize + self.uncounted_bytes))?;
+        Ok(reservation)
+    }
+
     fn counted(&self, bytes: usize) -> u32 {
         u32::try_from(bytes.saturating_sub(self.uncounted_bytes)).unwrap_or(u32::MAX)
     }
@@ -72,5 +79,15 @@ mod tests {
         assert_eq!(small.grow_to(11), Err(BudgetFull));
         drop(whole);
         assert_eq!([50, 110, 111].map(|bytes| small.grow_to(bytes)), [Ok(()), Ok(()), Err(BudgetFull)]);
+    }
+
+    #[test]
+    fn a_size_above_the_budget_fits_only_alone() {
+        static BUDGET: MemoryBudget = MemoryBudget::new(100, 10);
+        let other = BUDGET.try_reserve(11).unwrap();
+        assert!(BUDGET.try_reserve(1000).is_err());
+        drop(other);
+        let _whole = BUDGET.try_reserve(1000).unwrap();
+        assert_eq!([10, 11].map(|bytes| BUDGET.try_reserve(bytes).is_ok()), [true, false]);
     }
 }

@@ -24,6 +24,10 @@ pub static ADMIN_BODIES: MemoryBudget = MemoryBudget::new(16 << 20, SMALL_BODY_B
 pub static ADMIN_TREES: MemoryBudget = MemoryBudget::new(64 << 20, 64 << 10);
 /// Imports, configuration files and the console's uploads.
 pub static LARGE_ADMIN_BODIES: MemoryBudget = MemoryBudget::new(96 << 20, 0);
+/// The lists of members of large ZIP downloads. The largest list takes 66 MiB.
+pub static LARGE_ARCHIVE_MEMBERS: MemoryBudget = MemoryBudget::new(80 << 20, 0);
+/// Partners' reconciliations, until their clients have read them. The slot of a large request covers the first MiB.
+pub static RECONCILIATION_RESPONSES: MemoryBudget = MemoryBudget::new(32 << 20, 1 << 20);
 
 pub type LargeTreeTurn = MutexGuard<'static, ()>;
 

@@ -175,7 +175,7 @@ impl SignOns {
         let mut person = person(&settings, claims)?;
         let provisioner = Provisioner::new(provider, &settings);
         if settings.saml {
-            let known = provisioner.known_name_id(&state, &person);
+            let known = provisioner.known_name_id(&state, &person).await;
             person.id = known.map_err(|refusal| SignOnError::NotAdmitted { name: person.name.clone(), refusal })?;
         }
         let has_scim = self.has_scim(&state, provider);

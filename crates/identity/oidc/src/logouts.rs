@@ -44,14 +44,17 @@ impl SignOns {
             subject.ok_or_else(|| ProviderError::Answer("the token does not identify a session to end".to_owned()))?;
         // The session may have just been opened through another node.
         let state = self.log.latest().await.map_err(|_| SignOnError::NotRecorded)?.state;
-        for command in ends_of(&state, name, &Provisioner::new(name, &provider.settings).person_id(&state, subject)) {
+        let person = Provisioner::new(name, &provider.settings).person_id(&state, subject);
+        let name = name.clone();
+        let searching = tokio::task::spawn_blocking(move || ends_of(&state, &name, &person));
+        for command in searching.await.map_err(|_| SignOnError::NotRecorded)? {
             self.propose(command).await?;
         }
         Ok(())
     }
 }
 
-/// Commands that end all sessions of a person.
+/// Commands that end all sessions of a person. The search reads all sessions, so it needs a blocking thread.
 fn ends_of(state: &State, provider: &IntegrationName, subject: &str) -> Vec<Command> {
     let is_theirs = |password: &Password| {
         password.directory_person().is_some_and(|person| person.directory == *provider && person.id == subject)

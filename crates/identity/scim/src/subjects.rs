@@ -1,13 +1,16 @@
 //! Ids that are names or mail addresses. A provider may spell such an id in another case, or give it to another person.
 
+use std::sync::Arc;
+
 use flotilla_ldap::{Person, Refusal};
-use flotilla_model::{AccountName, DirectoryPerson, ProvisionedKey, State};
+use flotilla_model::{AccountName, DirectoryPerson, IntegrationName, ProvisionedKey, State};
 
 use crate::Provisioner;
 
 /// The length of a GUID without its dashes.
 const GENERATED_BYTES_MIN: usize = 32;
 const OTHER_CASE: &str = "the NameID differs only in case from a known one: log in with the first spelling, or let the provider send an object id";
+const SEARCH_FAILED: &str = "the NameID could not be compared with the known ones: try again";
 
 /// Whether `id` would also fit the next person who is called `name`. Entra ID's default `externalId` is the part before the `@`.
 pub fn is_reusable_id(id: &str, name: &str) -> bool {
@@ -16,35 +19,44 @@ pub fn is_reusable_id(id: &str, name: &str) -> bool {
     id.contains(['@', '\\']) || (is_name && id.len() < GENERATED_BYTES_MIN)
 }
 
-impl Provisioner<'_> {
-    /// This provider's accounts and administrators, each with whether it is enabled.
-    fn people<'s>(&self, state: &'s State) -> Vec<(&'s AccountName, &'s DirectoryPerson, bool)> {
-        let accounts = state.partners.accounts().values().map(|row| (&row.name, &row.password, row.enabled));
-        let administrators = state.administrators.values().map(|row| (&row.name, &row.password, row.enabled));
-        accounts
-            .chain(administrators)
-            .filter_map(|(name, password, is_enabled)| Some((name, password.directory_person()?, is_enabled)))
-            .filter(|(_, person, _)| person.directory == *self.source.name)
-            .collect()
-    }
+/// A provider's accounts and administrators, each with whether it is enabled.
+fn people<'s>(state: &'s State, provider: &IntegrationName) -> Vec<(&'s AccountName, &'s DirectoryPerson, bool)> {
+    let accounts = state.partners.accounts().values().map(|row| (&row.name, &row.password, row.enabled));
+    let administrators = state.administrators.values().map(|row| (&row.name, &row.password, row.enabled));
+    accounts
+        .chain(administrators)
+        .filter_map(|(name, password, is_enabled)| Some((name, password.directory_person()?, is_enabled)))
+        .filter(|(_, person, _)| person.directory == *provider)
+        .collect()
+}
 
+/// No index ignores the case of ids, so this search reads all users and accounts, and needs a blocking thread.
+fn known_spelling(state: &State, provider: &IntegrationName, name_id: &str) -> Result<String, Refusal> {
+    let users = state.integrations.provisioning().find(provider, ProvisionedKey::Users);
+    let subjects = users.filter_map(|(_, row)| row.user.as_ref()?.subject.as_ref());
+    let ids = subjects.chain(people(state, provider).into_iter().map(|(_, person, _)| &person.id));
+    let mut similar = ids.filter(|id| id.eq_ignore_ascii_case(name_id));
+    match similar.next() {
+        None => Ok(name_id.to_owned()),
+        Some(id) if id.contains('@') && similar.all(|other| other == id) => Ok(id.clone()),
+        Some(_) => Err(Refusal::ShutOut(OTHER_CASE)),
+    }
+}
+
+impl Provisioner<'_> {
     /// The spelling under which a `NameID` is known. Only a mail address is the same in any case. Another name is refused, because a
     /// second spelling would get round a lock-out.
-    pub fn known_name_id(&self, state: &State, login: &Person) -> Result<String, Refusal> {
+    pub async fn known_name_id(&self, state: &Arc<State>, login: &Person) -> Result<String, Refusal> {
         let is_known =
             self.has_login(state, &login.id) || self.user(state, ProvisionedKey::Subject(login.id.clone())).is_some();
         if is_known || !is_reusable_id(&login.id, &login.name) {
             return Ok(login.id.clone());
         }
-        let users = state.integrations.provisioning().find(self.source.name, ProvisionedKey::Users);
-        let subjects = users.filter_map(|(_, row)| row.user.as_ref()?.subject.as_ref());
-        let ids = subjects.chain(self.people(state).into_iter().map(|(_, person, _)| &person.id));
-        let mut similar = ids.filter(|id| id.eq_ignore_ascii_case(&login.id));
-        match similar.next() {
-            None => Ok(login.id.clone()),
-            Some(id) if id.contains('@') && similar.all(|other| other == id) => Ok(id.clone()),
-            Some(_) => Err(Refusal::ShutOut(OTHER_CASE)),
-        }
+        let state = Arc::clone(state);
+        let provider = self.source.name.clone();
+        let id = login.id.clone();
+        let searching = tokio::task::spawn_blocking(move || known_spelling(&state, &provider, &id));
+        searching.await.unwrap_or(Err(Refusal::ShutOut(SEARCH_FAILED)))
     }
 
     /// Whether the provider's id claim keeps a namesake out.
@@ -56,8 +68,8 @@ impl Provisioner<'_> {
 
     /// The enabled people whose account or role a namesake would get, unless SCIM reports their leaving.
     pub fn with_reusable_ids(&self, state: &State) -> Vec<String> {
-        let people = self.people(state).into_iter();
-        people
+        people(state, self.source.name)
+            .into_iter()
             .filter(|(name, person, is_enabled)| *is_enabled && is_reusable_id(&person.id, name.as_str()))
             .filter(|(_, person, _)| !self.is_bound(state, &person.id))
             .map(|(name, ..)| name.to_string())

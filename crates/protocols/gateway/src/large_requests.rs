@@ -13,7 +13,7 @@ use flotilla_file_space::{Problem, codes};
 use flotilla_model::AccountName;
 use tokio::sync::Semaphore;
 
-/// Slots per node; one account may use half of them. A request holds about 2 MiB at worst.
+/// Slots per node; one account may use half of them. A request holds about 2 MiB at worst; a reconciliation also has a budget.
 const SLOTS_MAX: usize = 128;
 /// How long a request waits for a slot before it is refused. Waiting lets a burst be served in sequence.
 const SLOT_PATIENCE: Duration = Duration::from_secs(2);

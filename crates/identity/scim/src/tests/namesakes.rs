@@ -99,7 +99,7 @@ async fn only_a_mail_address_is_the_same_name_id_in_another_case() {
             public_keys: Vec::new(),
             refusal: None,
         };
-        assert_eq!(company.provider().known_name_id(&company.log.state(), &login).ok().as_deref(), expected);
+        assert_eq!(company.provider().known_name_id(&company.log.state(), &login).await.ok().as_deref(), expected);
     }
     assert_eq!(company.provider().with_reusable_ids(&company.log.state()), ["ann", "bob"]);
 }

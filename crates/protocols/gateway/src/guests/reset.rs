@@ -70,7 +70,13 @@ pub(super) async fn request(
 
 async fn propose(context: Arc<Context>, name: String, language: String, remote: String) {
     tokio::time::sleep(ANSWER_AHEAD).await;
-    let mut logins = logins_at(&context.state(), name.trim());
+    let state = context.state();
+    let address = name.trim().to_owned();
+    // Mail addresses have no index, so the search reads all logins.
+    let mut logins = match context.large_requests.run(move || logins_at(&state, &address)).await {
+        Ok(logins) => logins,
+        Err(error) => return tracing::warn!(client = remote, ?error, "a request for a password reset has failed"),
+    };
     if logins.is_empty() {
         logins.extend(context.known_name(name.trim()));
     }

@@ -8,6 +8,7 @@ use actix_web::http::header;
 use actix_web::web::Payload;
 use bytes::Bytes;
 use flotilla_archives::{stream_zip, zip_time};
+use flotilla_body_memory::LARGE_ARCHIVE_MEMBERS;
 use futures::{StreamExt, stream};
 use tokio::sync::{mpsc, oneshot};
 use zip::CompressionMethod;
@@ -27,7 +28,7 @@ use flotilla_file_space::{Direction, Operation, Permit};
 
 /// Concurrent archives per node; one account may use half of them. Each has a thread that waits for the client.
 const ARCHIVES_MAX: usize = 32;
-/// Concurrent large archives, which need up to 70 MiB each.
+/// Concurrent large archives, which also share a budget of memory.
 const LARGE_ARCHIVES_MAX: usize = 4;
 /// The number of chunks buffered before and after compression.
 const CHUNKS_MAX: usize = 2;
@@ -51,8 +52,13 @@ pub(super) async fn send(
     let permit = session.caller.permit(Operation::ReadTrees { folder: folder.clone(), names: names.clone() }).await?;
     let gathering = permit.clone();
     let members = context.large_requests.run(move || Members::gather(&gathering, &names)).await??;
-    let large_slot = members.is_large().then(|| context.large_archives.enter(&session.account, LARGE_ARCHIVES_MAX));
-    let slots = Arc::new((slot, large_slot.map(|slot| slot.ok_or_else(busy)).transpose()?));
+    let large_room = if members.is_large() {
+        let large_slot = context.large_archives.enter(&session.account, LARGE_ARCHIVES_MAX).ok_or_else(busy)?;
+        Some((large_slot, LARGE_ARCHIVE_MEMBERS.try_reserve(members.memory_bytes()).map_err(|_| busy())?))
+    } else {
+        None
+    };
+    let slots = Arc::new((slot, large_room));
     let chosen = values("name").next().filter(|_| values("name").count() == 1).unwrap_or(&folder);
     let name = chosen.rsplit('/').next().filter(|name| !name.is_empty()).unwrap_or("files");
     let disposition = format!("attachment; filename*=UTF-8''{}.zip", encode(name));

@@ -8,7 +8,6 @@ use actix_web::body::{BodyStream, BoxBody, MessageBody};
 use actix_web::http::StatusCode;
 use askama::Template;
 use bytes::Bytes;
-use flotilla_file_space::slots::Slot;
 use flotilla_languages::{Language, Text};
 use flotilla_model::expectations::ResumedDownloads;
 use flotilla_model::{Right, TransferId};
@@ -251,7 +250,7 @@ async fn search(
 }
 
 /// Holds the slot until the client has read the page. If the body were passed in one piece, the connection would copy it immediately.
-pub(crate) fn in_pieces(body: BoxBody, slot: Slot) -> BoxBody {
+pub(crate) fn in_pieces<T: 'static>(body: BoxBody, slot: T) -> BoxBody {
     let mut rest = match body.try_into_bytes() {
         Ok(bytes) => bytes,
         Err(body) => return body,

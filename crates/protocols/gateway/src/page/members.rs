@@ -7,10 +7,13 @@ use flotilla_model::{Entry, FileRecord};
 
 use crate::page::form::bad;
 
-/// Each member uses about 700 bytes while the archive is built.
 const MEMBERS_MAX: usize = 50_000;
-/// The total length of all member paths. Each path is held in memory about four times.
+/// The approximate memory of a member while the archive is built, without its path.
+const MEMBER_BYTES: usize = 700;
+/// The total length of all member paths.
 const PATHS_BYTES_MAX: usize = 8 << 20;
+/// Each path is held in memory about this many times.
+const PATH_COPIES: usize = 4;
 /// An archive is large if it exceeds this fraction of either limit.
 const LARGE_DIVISOR: usize = 32;
 
@@ -50,6 +53,11 @@ impl Members {
 
     pub(super) fn is_large(&self) -> bool {
         self.list.len() > MEMBERS_MAX / LARGE_DIVISOR || self.paths_bytes > PATHS_BYTES_MAX / LARGE_DIVISOR
+    }
+
+    /// An estimate of the memory that the members take by the end of the download.
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.list.len() * MEMBER_BYTES + self.paths_bytes * PATH_COPIES
     }
 
     /// Walks without recursion, since a partner chooses the depth.

@@ -10,8 +10,7 @@ use flotilla_reports::{ReconciliationHtml, ReconciliationReport, ReportPeriod};
 use crate::access::Session;
 use crate::context::Context;
 use crate::page::frame::{Frame, html};
-use crate::receipts::holding;
-use crate::reconciliation::reconcile;
+use crate::reconciliation::{reconcile, within_budget};
 use crate::request::head::RequestHead;
 
 #[derive(Template)]
@@ -36,5 +35,5 @@ pub(super) async fn show(context: &Context, head: RequestHead<'_>, session: Sess
             .map_err(|error| Problem::new(&codes::INTERNAL, error))
     };
     let (report, slot) = reconcile(context, head, &session.caller, write).await?;
-    Ok(holding(html(StatusCode::OK, &OwnReconciliationPage { frame, report }), slot))
+    within_budget(html(StatusCode::OK, &OwnReconciliationPage { frame, report }), slot)
 }

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
+use flotilla_body_memory::LARGE_ARCHIVE_MEMBERS;
 use flotilla_model::{ActivityKind, ChangeSshAccess, Command, FilePath, MoveFile};
 use futures::{StreamExt, stream};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
@@ -373,6 +374,21 @@ async fn long_paths_do_not_produce_huge_pages_or_archives() {
     let answer = visit.form(&rig, "/web/archive", &[("folder", ""), ("name", &folder[..250])]).await;
     assert_eq!(answer.status(), StatusCode::BAD_REQUEST);
     assert!(answer.text().await.unwrap().contains("The paths in an archive"));
+}
+
+/// The budget belongs to the process, so no other test here may download a large archive.
+#[tokio::test(flavor = "multi_thread")]
+async fn only_large_archives_are_refused_while_their_budget_is_full() {
+    let rig = rig().await;
+    let visit = visit(&rig).await;
+    rig.log.put_files((0..1600).map(|number| format!("many/{number:04}")));
+    let large = [("folder", ""), ("name", "many")];
+    let small = [("folder", "many"), ("name", "0000")];
+    let whole = LARGE_ARCHIVE_MEMBERS.reserve(usize::MAX).await;
+    assert_eq!(visit.form(&rig, "/web/archive", &large).await.status(), StatusCode::SERVICE_UNAVAILABLE);
+    assert_eq!(visit.form(&rig, "/web/archive", &small).await.status(), StatusCode::OK);
+    drop(whole);
+    assert_eq!(visit.form(&rig, "/web/archive", &large).await.status(), StatusCode::OK);
 }
 
 #[tokio::test(flavor = "multi_thread")]

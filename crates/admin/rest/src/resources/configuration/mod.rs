@@ -43,6 +43,7 @@ mod writer;
 
 use actix_web::web;
 use flotilla_api::{ConfigurationExport, ConfigurationReport, ConfigurationRequest, ExportQuery};
+use flotilla_body_memory::large_tree_turn;
 use flotilla_credentials::random_bytes;
 use flotilla_model::configuration;
 
@@ -72,8 +73,13 @@ async fn export(
 ) -> Result<web::Json<ConfigurationExport>, ApiError> {
     let state = admin.latest_view().await.state;
     let secrets = admin.parts().secrets.clone();
-    let writing = web::block(move || writer::export(&state, &secrets, query.keep_partner_keys)).await;
-    writing.map(web::Json).map_err(|error| ApiError::internal(error.to_string()))
+    let turn = large_tree_turn().await;
+    let writing = web::block(move || {
+        // This thread holds the turn, because it continues if the client leaves.
+        let _turn = turn;
+        writer::export(&state, &secrets, query.keep_partner_keys)
+    });
+    writing.await.map(web::Json).map_err(|error| ApiError::internal(error.to_string()))
 }
 
 async fn apply(
@@ -106,18 +112,19 @@ async fn apply(
         Ok::<_, ApiError>((batch, report, after, turn))
     });
     let (batch, mut report, after, turn) = planning.await.map_err(|error| ApiError::internal(error.to_string()))??;
-    if let Some(period_s) = rehearse_s {
-        drop(turn);
-        report.rehearsal = Some(admin.rehearse(&caller, before, after, period_s, crate::rehearsal::PATIENCE).await?);
-    }
-    match batch {
-        Some((parts, _)) if dry_run => super::staging::authorise(&admin, &caller, &parts).await?,
-        Some((parts, last)) => {
+    if let Some((parts, last)) = batch {
+        if dry_run {
+            super::staging::authorise(&admin, &caller, &parts).await?;
+        } else {
             let remedy = "either all changes were made or none; apply the file again";
             super::staging::commit(&admin, &caller, parts, last, remedy).await?;
             report.is_applied = !report.changes.is_empty();
         }
-        None => {}
+    }
+    if let Some(period_s) = rehearse_s {
+        // A rehearsal can take minutes, and large SCIM requests and listings of sites need the turn. The batch is already freed.
+        drop(turn);
+        report.rehearsal = Some(admin.rehearse(&caller, before, after, period_s, crate::rehearsal::PATIENCE).await?);
     }
     Ok(web::Json(report))
 }
