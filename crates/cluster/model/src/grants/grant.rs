@@ -117,6 +117,11 @@ impl Grant {
         }
     }
 
+    /// Whether the grant has yet to end for good.
+    pub(super) fn can_end(&self) -> bool {
+        self.end.is_none() || self.is_suspended()
+    }
+
     /// The grant without its secrets and its guests.
     pub(super) fn ended(self, reason: GrantEnd, at_ms: u64) -> Self {
         Self { end: Some((reason, at_ms)), secret_hashes: Vec::new(), code: None, guests: Vec::new(), ..self }

@@ -64,7 +64,7 @@ pub(crate) fn add(state: &mut State, grant: Grant) -> GrantId {
 
 /// The one place where a grant ends for good. Does nothing if the grant has already done so.
 pub(crate) fn end(state: &mut State, id: GrantId, reason: GrantEnd) {
-    let grant = state.grants.get(&id).filter(|grant| grant.end.is_none() || grant.is_suspended());
+    let grant = state.grants.get(&id).filter(|grant| grant.can_end());
     let Some(grant) = grant.cloned() else { return };
     state.grants.put(id, grant.clone().ended(reason, state.header.clock_ms));
     if grant.is_suspended() {

@@ -51,11 +51,11 @@ fn cancel_orphans(state: &mut State, ids: Vec<GrantId>) {
 pub(crate) fn review_invitations_by(state: &mut State, maker: Option<&AccountName>) {
     let made = state
         .grants
-        .iter()
+        .orphanable()
         .filter(|(_, grant)| maker.is_none_or(|name| grant.maker == name.as_str()) || may_be_from_leaver(state, grant));
-    let orphans = orphans_among(state, made.map(|(id, grant)| (*id, grant)));
+    let orphans = orphans_among(state, made);
     cancel_orphans(state, orphans);
-    let resets = orphaned_resets(state, state.grants.iter().map(|(id, grant)| (*id, grant)));
+    let resets = orphaned_resets(state, state.grants.orphanable());
     resets.into_iter().for_each(|id| end(state, id, GrantEnd::Cancelled));
 }
 
@@ -109,6 +109,21 @@ pub fn address_from_leaver(state: &State, name: &AccountName) -> Option<String> 
 }
 
 impl Grant {
+    /// Whether [`review_invitations_by`] may change the grant. An invitation counts even after its end, because its mark closes the address.
+    pub(super) fn may_be_orphaned(&self) -> bool {
+        match &self.purpose {
+            GrantPurpose::Invitation(invitation) => !invitation.is_orphaned,
+            GrantPurpose::Reset { .. } => self.can_end(),
+            GrantPurpose::Link(_) => false,
+        }
+    }
+
+    /// The administrator who has made this link, unless the link has ended for good.
+    pub(super) fn ends_with_administrator(&self) -> Option<&AccountName> {
+        let LinkMaker::Administrator { name, .. } = &self.link()?.maker else { return None };
+        self.can_end().then_some(name)
+    }
+
     /// The advice for revoking an invitation or a reset that a guest has already used.
     pub fn remedy_after_use(&self) -> Option<String> {
         let login = self.purpose.login().filter(|_| self.uses > 0)?;
@@ -135,9 +150,6 @@ impl Grant {
 
 /// Cancels the links and file requests of an administrator.
 pub(crate) fn cancel_links_by(state: &mut State, maker: &AccountName) {
-    let is_own = |grant: &Grant| {
-        grant.link().is_some_and(|link| matches!(&link.maker, LinkMaker::Administrator { name, .. } if name == maker))
-    };
-    let ids: Vec<_> = state.grants.iter().filter(|(_, grant)| is_own(grant)).map(|(id, _)| *id).collect();
+    let ids: Vec<_> = state.grants.of_administrator(maker).map(|(id, _)| id).collect();
     ids.into_iter().for_each(|id| end(state, id, GrantEnd::Cancelled));
 }

@@ -92,6 +92,10 @@ pub struct Grants {
     unended: OrderedMap<AccountName, u64>,
     /// The links that await their renewal, by the transfers of the files that were not downloaded.
     owed: OrderedSet<(crate::TransferId, GrantId)>,
+    /// The administrators' links that can still end, by maker.
+    by_administrator: OrderedSet<(AccountName, GrantId)>,
+    /// The invitations and resets that a departure [may change](Grant::may_be_orphaned).
+    orphanable: OrderedSet<GrantId>,
 }
 
 impl Grants {
@@ -129,6 +133,17 @@ impl Grants {
         own.take_while(move |(owner, ..)| owner == account).filter_map(|(.., id)| Some((*id, self.rows.get(id)?)))
     }
 
+    /// An administrator's links that can still end, oldest first.
+    fn of_administrator(&self, name: &AccountName) -> impl Iterator<Item = (GrantId, &Grant)> {
+        let own = self.by_administrator.range((name.clone(), GrantId(0))..=(name.clone(), GrantId(u64::MAX)));
+        own.filter_map(|(_, id)| Some((*id, self.rows.get(id)?)))
+    }
+
+    /// The invitations and resets that a departure may change, oldest first.
+    fn orphanable(&self) -> impl Iterator<Item = (GrantId, &Grant)> {
+        self.orphanable.iter().filter_map(|id| Some((*id, self.rows.get(id)?)))
+    }
+
     fn put(&mut self, id: GrantId, grant: Grant) {
         self.remove(id);
         self.index(id, &grant);
@@ -148,6 +163,12 @@ impl Grants {
             self.by_secret.insert(*hash, id);
         }
         self.by_login.insert((grant.account.clone(), grant.purpose.login().cloned(), id));
+        if let Some(name) = grant.ends_with_administrator() {
+            self.by_administrator.insert((name.clone(), id));
+        }
+        if grant.may_be_orphaned() {
+            self.orphanable.insert(id);
+        }
         match grant.end {
             None => {
                 self.by_expiry.insert((grant.expires_ms, id));
@@ -171,6 +192,12 @@ impl Grants {
             self.by_secret.remove(hash);
         }
         self.by_login.remove(&(grant.account.clone(), grant.purpose.login().cloned(), id));
+        if let Some(name) = grant.ends_with_administrator() {
+            self.by_administrator.remove(&(name.clone(), id));
+        }
+        if grant.may_be_orphaned() {
+            self.orphanable.remove(&id);
+        }
         if let Some((_, at_ms)) = grant.end {
             self.by_end.remove(&(at_ms, id));
             for file in grant.owed_files() {

@@ -150,8 +150,8 @@ pub(crate) fn links_of(state: &State, owner: &LoginName) -> Vec<GrantId> {
             let of_account = state.grants.of_account(state.partners.account_of(name));
             of_account.filter(|(_, grant)| is_own(grant)).map(|(id, _)| id).collect()
         }
-        LoginName::Administrator(_) => {
-            state.grants.iter().filter(|(_, grant)| is_own(grant)).map(|(id, _)| *id).collect()
+        LoginName::Administrator(name) => {
+            state.grants.of_administrator(name).filter(|(_, grant)| is_own(grant)).map(|(id, _)| id).collect()
         }
     }
 }

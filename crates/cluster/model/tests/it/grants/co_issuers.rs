@@ -152,3 +152,22 @@ fn the_record_of_ended_links_and_join_tokens_stays_readable() {
     let remedies = grants::remedies_after(&sample, "ada").join("\n");
     assert!(remedies.contains("who may have made them: link ") && remedies.contains("all join tokens"), "{remedies}");
 }
+
+#[test]
+fn only_the_open_links_of_the_affected_administrator_end_also_after_a_snapshot() {
+    let mut state = team_with_links();
+    let open = issue_as_bob(&mut state, "password");
+    let [revoked, of_colleague] = [("bob", 2), ("dee", 3)].map(|(who, secret)| {
+        let created_ms = state.administrators.get(&name(who)).unwrap().created_ms;
+        let maker = links::LinkMaker::Administrator { name: name(who), created_ms };
+        let link = AddLink(Box::new(links::NewLink { maker, ..crate::links::link_to_file(&state) })).into();
+        mailed(&mut state, &made_by(who, "password", &link), secret)
+    });
+    apply(&mut state, [RevokeGrant { id: revoked }.into()]);
+
+    for mut state in [crate::limits::reloaded(&state), state] {
+        apply(&mut state, [disabling("ada")]);
+        let statuses = [open, revoked, of_colleague].map(|id| status(&state, id));
+        assert_eq!(statuses, [GrantStatus::Cancelled, GrantStatus::Revoked, GrantStatus::Open]);
+    }
+}

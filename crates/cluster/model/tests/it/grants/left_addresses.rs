@@ -113,3 +113,31 @@ fn a_colleagues_invitation_ends_with_the_maker_of_its_address() {
     assert_eq!(status(&state, id), GrantStatus::Cancelled);
     assert_eq!(grants::address_from_leaver(&state, &name("a")).as_deref(), Some("own@example.org"));
 }
+
+#[test]
+fn an_ended_invitation_still_closes_the_address_when_its_maker_leaves() {
+    let mut state = cluster();
+    apply(&mut state, ["ada", "bob"].map(|who| administrator(who, AdministratorRole::Administrator)));
+    let id = mailed(&mut state, &invite("a"), 1);
+    apply(&mut state, [RevokeGrant { id }.into()]);
+
+    for mut state in [crate::limits::reloaded(&state), state] {
+        assert_eq!(grants::address_from_leaver(&state, &name("a")), None);
+        apply(&mut state, [removal("ada")]);
+        assert_eq!(status(&state, id), GrantStatus::Revoked);
+        assert_eq!(grants::address_from_leaver(&state, &name("a")).as_deref(), Some("ann@example.org"));
+    }
+}
+
+#[test]
+fn an_open_reset_ends_with_the_maker_of_its_address_also_after_a_snapshot() {
+    let mut state = cluster();
+    apply(&mut state, ["ada", "bob"].map(|who| administrator(who, AdministratorRole::Administrator)));
+    apply(&mut state, [attributed("password", &contact("a", "own@example.org"))]);
+    let id = mailed(&mut state, &reset("a"), 1);
+
+    for mut state in [crate::limits::reloaded(&state), state] {
+        apply(&mut state, [removal("ada")]);
+        assert_eq!(status(&state, id), GrantStatus::Cancelled);
+    }
+}
