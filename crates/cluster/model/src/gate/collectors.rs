@@ -25,6 +25,9 @@ impl AccountHop {
                 kind: kind @ (ActionKind::Publish | ActionKind::Copy | ActionKind::Move | ActionKind::Rename),
                 settings,
             } => {
+                if *kind != ActionKind::Publish && !may_have_setting(settings, "account") {
+                    return None;
+                }
                 let settings: serde_json::Value = serde_json::from_str(settings).ok()?;
                 let named = settings["account"].as_str();
                 let account = named.and_then(|name| AccountName::parse(name).ok());
@@ -47,6 +50,19 @@ impl AccountHop {
             .into_iter()
             .filter(move |route| self.starts_route || route.steps.iter().any(|step| step.kind() == "select"))
     }
+}
+
+/// A cheap test before JSON is parsed. A key of letters either appears as it is, or contains a Unicode escape.
+fn may_have_setting(settings: &str, key: &str) -> bool {
+    settings.contains(key) || settings.contains(r"\u")
+}
+
+/// `false` if it is clear without parsing that no guard of the route has a named memory.
+pub(super) fn may_name_memory(route: &Route) -> bool {
+    route.steps.iter().any(|step| match step {
+        Step::Action { kind: ActionKind::Guard, settings } => may_have_setting(settings, "memory"),
+        _ => false,
+    })
 }
 
 /// The hops that are ahead of an inherited run, and that the former cluster may have made.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Gate;
-use super::collectors::{guarded_collectors, pending_hops};
+use super::collectors::{guarded_collectors, may_name_memory, pending_hops};
 use super::objection::Objection;
 use super::passage::{Departure, Passage};
 use super::ruling::Judge;
@@ -148,15 +148,21 @@ impl Judge<'_> {
 
         let inherited = state.queue.events().values().take_while(|other| period.had_event(other.id));
         for other in inherited.filter(|other| other.id != run.id) {
-            let is_unjudged = unjudged_file(state, other, period).is_some()
-                && (is_own(&other.account) || crate::guards::shares_memory(state, other, sender));
+            let is_moving = matches!(other.state, EventState::Ready { .. } | EventState::Leased(_));
+            // A ready or leased run can only cause a wait, and the ruling keeps its first wait.
+            if is_moving && self.ruling.wait.is_some() {
+                continue;
+            }
+            let shares_memory = || may_name_memory(&other.route) && crate::guards::shares_memory(state, other, sender);
+            let is_unjudged =
+                unjudged_file(state, other, period).is_some() && (is_own(&other.account) || shares_memory());
             // Only the later of two runs waits, because each may lead to the other.
             let is_awaited = is_unjudged || (other.id < run.id && leads_here(other));
             if !is_awaited {
                 continue;
             }
             let Some(earlier) = crate::transfers::transfers_of_run(state, other).first().copied() else { continue };
-            if matches!(other.state, EventState::Ready { .. } | EventState::Leased(_)) {
+            if is_moving {
                 self.wait_for(other.id, "to reach its guard");
             } else {
                 self.add_objection(position, file, Objection::UnknownCopy { file: earlier });

@@ -456,3 +456,43 @@ fn a_released_upload_is_held_again_before_a_later_run_takes_it_elsewhere() {
     let id = batch(&mut state, crate::golden::command_step(true, false));
     assert!(gate::is_closed(&state, event(&state, id), 2, 0));
 }
+
+#[test]
+fn a_new_file_waits_for_the_oldest_inherited_run_that_can_still_reach_its_guard() {
+    let mut state = cluster(guarded_with(send()));
+    apply(&mut state, [stored("a", "first", 1, 1), stored("a", "second", 2, 1), from_copies(1)]);
+    state.apply(&recovery::trust_guards(&state, "ada", CREATED_MS).unwrap()).unwrap();
+    let inherited = claimed(&mut state, 1, 2);
+    assert_eq!(inherited.len(), 2);
+
+    let twin = payment(&mut state, 3);
+    for id in inherited {
+        let wait = Some(format!("waiting for event {id} to reach its guard"));
+        assert_eq!(send_file(&mut state.clone(), twin, 0), Outcome::Stopped { wait });
+        ended(&mut state, id, failed());
+    }
+    assert!(!deliver(&mut state, twin));
+    assert!(reason(&state, twin).contains("has reached its guard"));
+}
+
+#[test]
+fn an_inherited_run_of_another_account_counts_however_its_settings_are_spelled() {
+    for (kind, settings, may_pass) in [
+        (ActionKind::Copy, r#""account":"a","starts_route":true"#, false),
+        (ActionKind::Copy, r#""\u0061ccount":"a","starts_route":true"#, false),
+        (ActionKind::Copy, r#""folder":"done""#, true),
+        (ActionKind::Guard, r#""memory":"bank""#, false),
+        (ActionKind::Guard, r#""\u006demory":"bank""#, false),
+        (ActionKind::Guard, r#""memory":"other""#, true),
+    ] {
+        let mut state = cluster(vec![step(ActionKind::Guard, r#""memory":"bank""#), send()]);
+        apply(&mut state, [route("b", "file.received", vec![step(kind, settings)]), stored("b", "original", 1, 1)]);
+        let stalled = claimed(&mut state, 1, 1)[0];
+        ended(&mut state, stalled, failed());
+        apply(&mut state, [from_copies(1)]);
+        state.apply(&recovery::trust_guards(&state, "ada", CREATED_MS).unwrap()).unwrap();
+
+        let twin = payment(&mut state, 2);
+        assert_eq!(deliver(&mut state, twin), may_pass, "{settings}");
+    }
+}
