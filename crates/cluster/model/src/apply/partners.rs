@@ -74,7 +74,7 @@ fn remove_account(state: &mut State, name: &AccountName) -> Result<Outcome, Reje
     state.runs.forget_counters_of(name);
     state.recovery.forget_counters_of(name);
     state.expectations.remove_expectations_of(crate::ExpectationOwner::Account(name.clone()));
-    state.routes.leave_shared_routes(name);
+    configuration::forget_account_in_routes(state, name);
     state.queue.drop_lane_of(name);
     queue::forget_keys_of(state, name);
     state.transfers.drop_figures_of(name);

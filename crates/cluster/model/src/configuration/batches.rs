@@ -9,6 +9,7 @@ use crate::audit::{self, audit_action};
 use crate::author::Author;
 use crate::backlog::{Job, PART_BYTES_MAX, Stageable, StagedPart, in_parts};
 use crate::command::{Command, EncodedCommand};
+use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::partners::{Account, SshAccessChange, SshKey};
 use crate::routes::SharedRouteChange;
@@ -163,6 +164,38 @@ impl BatchContents {
         let mut apply = |copy: &mut State| crate::apply::carried_out_with(copy, describer, by, command, now_ms);
         if self.settled.is_empty() { noting_manual_changes(state, &by.0.who, command, apply) } else { apply(state) }
     }
+
+    /// Applies the commands from position `first` on. After a rejection, the state must be discarded.
+    fn apply_from(&self, first: usize, state: &mut State, by: Author<'_>, now_ms: u64) -> Result<(), Rejection> {
+        let mut describer = crate::ChangeDescriber::default();
+        // Each update of a shared route copies and hashes all its names, so consecutive removals share one update. A removal does
+        // not read whether the routes list other accounts.
+        let are_removals =
+            |one: &Command, next: &Command| removed_account(one).is_some() && removed_account(next).is_some();
+        for commands in self.commands[first..].chunk_by(are_removals) {
+            let removed: Vec<&AccountName> = commands.iter().filter_map(removed_account).collect();
+            state.configuration.is_removing_accounts = !removed.is_empty();
+            for command in commands {
+                self.apply(state, &mut describer, by, command, now_ms)?;
+            }
+            if std::mem::take(&mut state.configuration.is_removing_accounts) {
+                state.routes.leave_shared_routes(&removed);
+            }
+        }
+        Ok(())
+    }
+}
+
+fn removed_account(command: &Command) -> Option<&AccountName> {
+    if let Command::Partners(RemoveAccount { name }) = command { Some(name) } else { None }
+}
+
+/// A later account with the same name must inherit nothing from a removed one. A batch updates the shared routes itself.
+pub(crate) fn forget_account_in_routes(state: &mut State, account: &AccountName) {
+    if !state.configuration.is_removing_accounts {
+        state.routes.leave_shared_routes(&[account]);
+    }
+    state.routes.drop_schedules_and_versions(account);
 }
 
 pub(super) fn read_batch(state: &State, staged: &[&EncodedCommand]) -> Option<BatchContents> {
@@ -223,11 +256,8 @@ pub(crate) fn commit_batch(
     next.backlog.unstage_change::<EncodedCommand>(batch);
     forget_draft_of(&mut next.configuration, batch);
     let drafted = draft.map(|draft| draft.adopt(&mut next)).unwrap_or_default();
-    let mut describer = crate::ChangeDescriber::default();
-    for command in commands.iter().skip(drafted.commands) {
-        let result = contents.apply(&mut next, &mut describer, by, command, now_ms);
-        result.map_err(|rejection| BatchRefused { reason: rejection.to_string() })?;
-    }
+    let result = contents.apply_from(drafted.commands, &mut next, by, now_ms);
+    result.map_err(|rejection| BatchRefused { reason: rejection.to_string() })?;
     for (position, item) in settled.iter().enumerate() {
         if !drafted.has_settled(position, item) {
             settle_item(&mut next, state, item)?;

@@ -33,7 +33,7 @@ pub use access::AccessDeclaration;
 pub(crate) use account_import::import_accounts;
 pub use audit_rows::check_audit_room;
 pub use batches::batch_of;
-pub(crate) use batches::{commit_batch, configuration_digest};
+pub(crate) use batches::{commit_batch, configuration_digest, forget_account_in_routes};
 pub use command::ConfigurationCommand;
 pub(crate) use draft::{
     FollowUpEffect, SMALL_BATCH_MAX, adopt_import, drafted_comparison, forget_abandoned_draft, forget_draft_of,
@@ -58,6 +58,8 @@ pub struct Configuration {
     draft: Option<std::sync::Arc<draft::BatchDraft>>,
     /// `None` except in the state of a draft.
     postponed: Option<Vec<FollowUpEffect>>,
+    /// Set only within a commit, while it applies consecutive removals of accounts. Not stored.
+    is_removing_accounts: bool,
     /// Set only in a draft's states, which lack the tokens and requests that show who is behind its author. Not stored.
     pub(crate) drafted_co_makers: Option<Vec<crate::grants::CredentialMaker>>,
 }

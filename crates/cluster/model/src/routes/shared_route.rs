@@ -131,12 +131,20 @@ impl Routes {
         }
     }
 
-    /// A later account with the same name must inherit nothing from a removed one.
-    pub(crate) fn leave_shared_routes(&mut self, account: &AccountName) {
-        let listing = self.shared_routes.iter().filter(|(_, row)| row.accounts.contains_key(account));
+    /// Takes removed accounts off the shared routes that list them. Each route is written once.
+    pub(crate) fn leave_shared_routes(&mut self, accounts: &[&AccountName]) {
+        let lists_any = |row: &SharedRoute| accounts.iter().any(|account| row.accounts.contains_key(*account));
+        let listing = self.shared_routes.iter().filter(|(_, row)| lists_any(row));
         for kind in listing.map(|(kind, _)| kind.clone()).collect::<Vec<_>>() {
-            self.shared_routes.update(&kind, |row| _ = row.accounts.remove(account));
+            self.shared_routes.update(&kind, |row| {
+                for account in accounts {
+                    row.accounts.remove(*account);
+                }
+            });
         }
+    }
+
+    pub(crate) fn drop_schedules_and_versions(&mut self, account: &AccountName) {
         let rows = self.schedules.range((account.clone(), KindPattern::lowest())..).map(|(key, _)| key.clone());
         for key in rows.take_while(|(owner, _)| owner == account).collect::<Vec<_>>() {
             self.schedules.remove(&key);

@@ -92,6 +92,32 @@ fn a_used_group_stays_and_a_new_account_inherits_nothing_from_its_name() {
 }
 
 #[test]
+fn a_batch_takes_accounts_off_shared_routes_like_its_single_commands() {
+    let mut state = partners();
+    let files = share(FILES, &[], &["c", "d", "e", "f"], vec![log("x")]);
+    let nightly = share(NIGHTLY, &[], &["d", "e"], vec![action(ActionKind::Schedule)]);
+    apply(&mut state, [account("d"), account("e"), account("f"), files, nightly]);
+    let removal = |of: &str| Command::Partners(RemoveAccount { name: name(of) });
+    let again = share(NIGHTLY, &[], &["d", "e"], vec![action(ActionKind::Schedule)]);
+    let commands = [removal("c"), removal("d"), account("d"), again, removal("e")];
+    let commit = crate::batches::stage(&mut state, &commands, 1);
+    let mut single = state.clone();
+    apply(&mut single, commands.iter().map(|command| attributed("password", command)));
+    apply(&mut state, [commit]);
+
+    let listed = |state: &State, of: &str| -> Vec<AccountName> {
+        state.routes.shared_routes().get(&kind(of)).unwrap().accounts.keys().cloned().collect()
+    };
+    assert_eq!(listed(&state, FILES), [name::<AccountName>("f")]);
+    assert_eq!(listed(&state, NIGHTLY), [name::<AccountName>("d")]);
+    assert_eq!(state.routes.shared_routes().digest(), single.routes.shared_routes().digest());
+    assert!(state.audit.values().take(single.audit.len()).eq(single.audit.values()));
+
+    apply(&mut state, [removal("f")]);
+    assert!(listed(&state, FILES).is_empty(), "a removal after the batch updates the route itself");
+}
+
+#[test]
 fn a_shared_schedule_fires_once_for_each_account_from_the_time_it_applies() {
     let mut state = partners();
     let nightly = |accounts: &[&str]| share(NIGHTLY, &["banks"], accounts, vec![action(ActionKind::Schedule)]);
