@@ -1,6 +1,7 @@
 //! A large batch is drafted in steps, and its result does not depend on them.
 
 use flotilla_model::configuration;
+use flotilla_model::parameter_names::{AUDIT_RETENTION, AUDIT_WHEN_FULL, MAX_AUDIT_RECORDS};
 use flotilla_model::*;
 
 use crate::account_settings::{group, with};
@@ -315,19 +316,75 @@ fn a_new_address_of_a_site_leaves_the_other_changes_to_the_draft() {
     configuration::order_for_draft(&state, &mut commands);
     assert_eq!(commands[510], moved, "the last command before the removal");
 
+    commit_with_drafted_items(&mut state, commands);
+    assert_eq!(state.integrations.get(&name("site")).unwrap().urls, urls);
+}
+
+fn parameter(name: &str, value: &str) -> Command {
+    let value = Some(value.to_owned());
+    let change = ParameterChange { name: name.to_owned(), node: None, value, expected_version: None };
+    Command::set_parameter(change, "ada".to_owned(), CREATED_MS)
+}
+
+/// Applies the commands of a file, and checks that its items are drafted and that a restarted node reaches the same state.
+fn commit_with_drafted_items(state: &mut State, mut commands: Vec<Command>) {
     let mut after = state.clone();
     for command in &commands {
         after.apply(command).unwrap();
     }
-    let settlement = configuration::settlement(&state, &after, &commands, Default::default());
+    let settlement = configuration::settlement(state, &after, &commands, Default::default());
     commands.extend(settlement);
-    let commit = stage(&mut state, &commands, 1);
-    draft(&mut state, &commit);
-    assert!(configuration::draft_position(&state) > 510 + 340 + 510, "the commands, the items and the audit rows");
+    let commit = stage(state, &commands, 1);
+    draft(state, &commit);
+    assert!(configuration::draft_position(state) > 510 + 340 + 510, "the commands, the items and the audit rows");
 
-    let mut restarted = reloaded(&state);
+    let mut restarted = reloaded(state);
     state.apply(&commit).unwrap();
     restarted.apply(&commit).unwrap();
     assert_eq!(state.digest(), restarted.digest());
-    assert_eq!(state.integrations.get(&name("site")).unwrap().urls, urls);
+    state.check_invariants().unwrap();
+}
+
+#[test]
+fn a_changed_feed_reader_and_a_shorter_retention_leave_the_other_changes_to_the_draft() {
+    let mut state = upgraded();
+    state.apply(&service("tracking")).unwrap();
+    let position = state.tracking.feed_readers().get(&name("tracking")).copied();
+    let urls = vec!["https://new.example".to_owned()];
+    let integration = Integration { kind: "tracking".to_owned(), urls: urls.clone(), ..Integration::default() };
+    let reader = PutIntegration { name: name("tracking"), integration, expected_version: None, now_ms: CREATED_MS };
+    let early = vec![parameter(AUDIT_RETENTION, "8640000"), Command::Integrations(reader)];
+    let mut commands = [early.clone(), large_batch()].concat();
+    configuration::order_for_draft(&state, &mut commands);
+    assert_eq!(commands, [large_batch(), early].concat());
+
+    commit_with_drafted_items(&mut state, commands);
+    assert_eq!(state.integrations.get(&name("tracking")).unwrap().urls, urls);
+    assert_eq!(state.tracking.feed_readers().get(&name("tracking")).copied(), position);
+    assert_eq!(state.parameters.audit_retention_s(), 8_640_000);
+}
+
+#[test]
+fn changes_that_affect_the_audit_rows_of_their_batch_stay_first() {
+    let state = upgraded();
+    for first in [
+        service("tracking"),
+        parameter(AUDIT_RETENTION, "86400000"),
+        parameter(AUDIT_WHEN_FULL, "refuse"),
+        parameter(MAX_AUDIT_RECORDS, "500000"),
+    ] {
+        let mut commands = large_batch();
+        commands.insert(0, first.clone());
+        configuration::order_for_draft(&state, &mut commands);
+        assert_eq!(commands[0], first);
+    }
+}
+
+#[test]
+fn a_final_limit_of_the_audit_log_leaves_the_other_items_to_the_draft() {
+    let mut state = upgraded();
+    let mut commands = large_batch();
+    commands.push(parameter(MAX_AUDIT_RECORDS, "500000"));
+    commit_with_drafted_items(&mut state, commands);
+    assert_eq!(state.parameters.audit_rows_max(), 500_000);
 }

@@ -6,12 +6,14 @@ use crate::parameter_names::{AUDIT_RETENTION, AUDIT_WHEN_FULL, CLUSTER_MODE, FOR
 use crate::routes::SharedRouteChange;
 use crate::{
     ChangeSharedRoutes, ChangeSshAccess, Command, ConfigurationItem, ExpectationOwner, FileItem, Integration, Invite,
-    LaneName, PutAccount, PutExpectation, PutIntegration, PutKindRoute, PutPartnerGroup, RemoveAccount,
-    RemoveExpectation, RemoveIntegration, RemoveLogin, RemovePartnerGroup, SetParameters, State,
+    LaneName, ParameterChanges, PutAccount, PutExpectation, PutIntegration, PutKindRoute, PutPartnerGroup,
+    RemoveAccount, RemoveExpectation, RemoveIntegration, RemoveLogin, RemovePartnerGroup, SetParameters, State,
 };
 
 /// The parameters whose change reads or writes other subjects.
 const FAR_REACHING: [&str; 6] = [AUDIT_RETENTION, AUDIT_WHEN_FULL, MAX_AUDIT_RECORDS, CLUSTER_MODE, FORMATS, ISOLATED];
+/// The far-reaching parameters that affect only the audit log, and so no other item of a file.
+const OF_AUDIT_LOG: [&str; 3] = [AUDIT_RETENTION, AUDIT_WHEN_FULL, MAX_AUDIT_RECORDS];
 
 /// An otherwise empty state. [`are_same`] must compare everything that this copies, or the nodes diverge.
 pub(super) fn copy_of(state: &State, clock_ms: u64) -> State {
@@ -80,8 +82,29 @@ pub(super) fn can_apply(state: &State, command: &Command) -> bool {
     }
 }
 
+/// Whether a command that ends the draft can follow the other changes of its batch, with the same effect.
+pub(super) fn can_postpone(state: &State, command: &Command) -> bool {
+    changes_address(state, command) || changes_feed_reader(state, command) || lowers_audit_retention(state, command)
+}
+
+/// A new reader does not count, because it receives only the audit rows that follow its creation.
+fn changes_feed_reader(state: &State, command: &Command) -> bool {
+    let Command::Integrations(PutIntegration { name, integration, .. }) = command else { return false };
+    let is_reader = |row: &Integration| row.kind == Integration::TRACKING;
+    is_reader(integration) && state.integrations.get(name).is_some_and(is_reader)
+}
+
+/// Existing rows keep their former retention. Any other limit of the log decides the fate of the rows that the batch displaces.
+fn lowers_audit_retention(state: &State, command: &Command) -> bool {
+    let Command::Parameters(SetParameters { changes: ParameterChanges::One(change), .. }) = command else {
+        return false;
+    };
+    let retention_s = change.value.as_deref().and_then(|text| text.parse::<u64>().ok());
+    change.name == AUDIT_RETENTION && retention_s.is_some_and(|new_s| new_s < state.parameters.audit_retention_s())
+}
+
 /// Whether the command gives a site or an AS2 partner a new address.
-pub(super) fn changes_address(state: &State, command: &Command) -> bool {
+fn changes_address(state: &State, command: &Command) -> bool {
     let Command::Integrations(PutIntegration { name, integration, .. }) = command else { return false };
     let old = state.integrations.get(name).filter(|old| old.is_site_or_as2_partner());
     old.is_some_and(|old| old.kind == integration.kind && old.urls != integration.urls)
@@ -95,8 +118,8 @@ pub(super) fn lane_of(command: &Command) -> Option<&LaneName> {
     }
 }
 
-/// The items, apart from routes, that the undrafted rest of a batch changes. `None` unless the rest only changes
-/// addresses, prunes and invites.
+/// The items, apart from routes, that the undrafted rest of a batch changes. `None` unless the rest only has
+/// [postponed](can_postpone) changes, limits of the audit log, removals and invitations.
 pub(super) fn items_of_rest(state: &State, rest: &[Command]) -> Option<BTreeSet<ConfigurationItem>> {
     let mut items = BTreeSet::new();
     for command in rest {
@@ -111,7 +134,12 @@ pub(super) fn items_of_rest(state: &State, rest: &[Command]) -> Option<BTreeSet<
             Command::Integrations(RemoveIntegration { .. }) | Command::Parameters(_) if can_apply(state, command) => {
                 continue;
             }
-            _ if changes_address(state, command) => continue,
+            Command::Parameters(SetParameters { changes: ParameterChanges::One(change), .. })
+                if OF_AUDIT_LOG.contains(&change.name.as_str()) =>
+            {
+                continue;
+            }
+            _ if can_postpone(state, command) => continue,
             _ => return None,
         };
         let expectations = state.expectations.expectations_of(owner);

@@ -4,14 +4,14 @@ use super::{SMALL_BATCH_MAX, inputs};
 use crate::integrations::Provisioning;
 use crate::{Command, Feature, Invite, RemoveAccount, RemoveIntegration, RemoveLogin, RemovePartnerGroup, State};
 
-/// Postpones the invitations and new addresses of a large batch, because the first of them ends the draft.
+/// Postpones the commands of a large batch that would end the draft, unless another command depends on them.
 pub fn order_for_draft(state: &State, commands: &mut [Command]) {
     if commands.len() <= SMALL_BATCH_MAX {
         return;
     }
     // A removal can depend on an integration's new settings. Other commands need only its name and its kind.
     let first_removal = commands.iter().position(is_removal).unwrap_or(commands.len());
-    commands[..first_removal].sort_by_cached_key(|command| inputs::changes_address(state, command));
+    commands[..first_removal].sort_by_cached_key(|command| inputs::can_postpone(state, command));
     commands.sort_by_key(|command| matches!(command, Command::Grants(Invite { .. })));
 }
 
