@@ -25,7 +25,7 @@
 //! | `schedule_reach` | files without a route that enter or leave the reach of a schedule |
 //! | `schedules` | runs that deliver several files |
 //! | `senders` | files whose sender is gone, is not the run's account, or is unknown |
-//! | `shares`, `shared_uploads` | steps and partners that write into a shared folder |
+//! | `shares`, `shared_uploads`, `shared_again` | steps and partners that write into a shared folder |
 //! | `sites` | temporary files, refused files, and two sites for one folder |
 //! | `staging` | payments that one schedule prepares for another |
 //! | `triggers` | files that have arrived without their trigger |
