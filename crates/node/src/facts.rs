@@ -19,7 +19,7 @@ use flotilla_config::parameters::TlsPort;
 use flotilla_consensus::{Consensus, Role, Status};
 use flotilla_files::BlobStore;
 use flotilla_model::{Member, NodeId, SessionId, State};
-use flotilla_replicated_log::Freshness;
+use flotilla_replicated_log::{Freshness, ReplicatedLog};
 use flotilla_supervised_tasks::{LoopStatus, Loops};
 
 use crate::automation::ConversionFailure;
@@ -281,6 +281,11 @@ impl Facts {
         let waits_for_copies = purpose == ReadyFor::Eviction
             && as_member.iter().all(|(applies, _)| !*applies)
             && self.health.copy_wait.continues(self.node, &view.state.sole_holders(), is_up);
+        let why_expired = if ReplicatedLog::is_busy(&self.consensus) {
+            "the node is busy applying earlier changes, and its data is older than Access.staleReadLimit"
+        } else {
+            "no majority has confirmed the node's data within Access.staleReadLimit"
+        };
         let for_partners = [
             (is_witness, "the node is a witness: it serves no partners"),
             (is_reserve, "the node is a reserve: it serves no partners until it is promoted"),
@@ -292,7 +297,7 @@ impl Facts {
             ),
             (
                 announced && !is_witness && !is_reserve && Freshness::of(&self.consensus) == Freshness::Expired,
-                "no majority has confirmed the node's data within Access.staleReadLimit",
+                why_expired,
             ),
             (self.health.sends_partners_away(), "the node's disk cannot be written"),
             (

@@ -225,7 +225,7 @@ fn by_node_file(file: &Path, meant: NodeSelection) -> Result<Access> {
 fn warn_of_stale_data(url: &str, age_s: Option<u64>) {
     let changes =
         age_s.map_or_else(|| "recent changes".to_owned(), |age_s| format!("the changes of the last {age_s} seconds"));
-    remark(&format!("{url} cannot confirm its data with a majority, and may lack {changes}"));
+    remark(&format!("{url} is busy or cannot reach a majority, and may lack {changes}"));
 }
 
 fn report_other_responder(meant: &str, other: &str) {

@@ -46,6 +46,8 @@ enum AttemptOutcome {
     Done(BatchReply),
     /// Nothing was changed: look for the primary again.
     Again,
+    /// Nothing was changed: the primary has no room for the batch yet.
+    Overloaded,
     Failed(ProposeError),
 }
 
@@ -79,17 +81,18 @@ impl Dispatcher {
                 Some(leader) => self.forward(leader, known, &payload, deadline, &mut place).await,
                 None => AttemptOutcome::Again,
             };
-            match tried {
+            let refusal = match tried {
                 AttemptOutcome::Done(reply) => return Ok(reply),
                 AttemptOutcome::Failed(error) => return Err(error),
-                AttemptOutcome::Again => {}
-            }
+                AttemptOutcome::Again => ProposeError::NoPrimary,
+                AttemptOutcome::Overloaded => ProposeError::Overloaded,
+            };
             let pause = if leader.is_some() { Instant::now() + RETRY_DELAY } else { search_at.min(deadline) };
             if let Ok(Err(_)) = timeout_at(pause, metrics.changed()).await {
                 return Err(ProposeError::Shutdown);
             }
             if Instant::now() + TIME_TO_TRY > deadline {
-                return Err(ProposeError::NoPrimary);
+                return Err(refusal);
             }
         }
     }
@@ -142,7 +145,7 @@ impl Dispatcher {
                 AttemptOutcome::Failed(ProposeError::NoPrimary) => AttemptOutcome::Again,
                 other => other,
             },
-            Ok(ForwardReply::Overloaded) => AttemptOutcome::Again,
+            Ok(ForwardReply::Overloaded) => AttemptOutcome::Overloaded,
             Err(error) => {
                 tracing::warn!(%leader, %error, "the primary did not accept a batch");
                 AttemptOutcome::Failed(ProposeError::Unknown)

@@ -7,6 +7,7 @@
 //! | `failover`, `membership`, `restored`, `replace` | nodes that die, join, or return with different data |
 //! | `reads` | linearizable reads |
 //! | `trailing` | followers that get fewer messages under load |
+//! | `overloaded` | a primary without room for forwarded batches |
 //! | `hostile`, `unreadable` | bad messages and commands |
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
@@ -20,6 +21,7 @@ mod harness;
 mod hostile;
 mod long_queue;
 mod membership;
+mod overloaded;
 mod reads;
 mod real_disk;
 mod replace;

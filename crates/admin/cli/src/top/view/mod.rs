@@ -94,7 +94,7 @@ fn freshness(app: &App, now: Instant) -> Line<'static> {
         (Some(why), Some(_)) => Line::styled(format!("{paused}NO ANSWER for {age_s} s: {why}"), bad()),
         (Some(why), None) => Line::styled(format!("{paused}NO ANSWER: {why}"), bad()),
         (None, Some(snapshot)) if snapshot.is_stale => {
-            Line::styled(format!("{paused}STALE: no majority confirms the data of {}", snapshot.answered_by), bad())
+            Line::styled(format!("{paused}STALE: {} is busy or cannot reach a majority", snapshot.answered_by), bad())
         }
         (None, Some(snapshot)) => {
             Line::styled(format!("{paused}as {} sees it, {age_s} s ago", snapshot.answered_by), Style::new())

@@ -273,5 +273,5 @@ fn every_terminal_size_renders_the_view_or_a_notice() {
 #[test]
 fn data_without_a_majority_is_marked() {
     let app = app(ClusterSnapshot { is_stale: true, ..snapshot() });
-    line(&screen(&app, 120, 30), "STALE: no majority confirms the data of https://ft1:8444");
+    line(&screen(&app, 120, 30), "STALE: https://ft1:8444 is busy or cannot reach a majority");
 }
