@@ -223,7 +223,7 @@ pub use old_site::{
     LateChangesMade, LateChangesRequest, LateContents, LateFilesList, LateFilesPermission, LateFilesRequest,
     OldNodeView, OldSite, RefusedLateChange,
 };
-pub use page::Page;
+pub use page::{KeyedPage, Page};
 pub use parameter::{
     BulkParameterChange, NodeParameterView, ParameterChange, ParameterQuery, ParameterVersionView, ParameterView,
     ParametersChange,

@@ -19,17 +19,7 @@ pub struct Page<T> {
 /// Implemented manually so that each page type gets its own schema name, which a derived schema would not provide.
 impl<T: ToSchema> PartialSchema for Page<T> {
     fn schema() -> RefOr<Schema> {
-        let cursor = ObjectBuilder::new()
-            .schema_type(Type::Integer)
-            .format(Some(SchemaFormat::KnownFormat(KnownFormat::Int64)))
-            .minimum(Some(0))
-            .description(Some("Pass this as `cursor` to get the next page; absent on the last page."));
-        ObjectBuilder::new()
-            .description(Some("One page of a list."))
-            .property("items", ArrayBuilder::new().items(item::<T>()))
-            .required("items")
-            .property("next_cursor", cursor)
-            .into()
+        page_schema::<T>().into()
     }
 }
 
@@ -46,6 +36,52 @@ impl<T: ToSchema> ToSchema for Page<T> {
         }
         T::schemas(schemas);
     }
+}
+
+/// One page of a list whose `cursor` counts rows, and which can also continue from a key.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct KeyedPage<T> {
+    pub items: Vec<T>,
+    /// Absent on the last page, and if the request had `after`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<u64>,
+    /// Absent on the last page, and until the upgrade from release 0.10 is finished.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_after: Option<String>,
+}
+
+impl<T: ToSchema> PartialSchema for KeyedPage<T> {
+    fn schema() -> RefOr<Schema> {
+        let after = ObjectBuilder::new().schema_type(Type::String).description(Some(
+            "Pass this as `after` to get the next page, even if rows were removed meanwhile. That page has no `next_cursor`. \
+             Absent on the last page, and until the upgrade from release 0.10 is finished.",
+        ));
+        page_schema::<T>().property("next_after", after).into()
+    }
+}
+
+/// The schema has the name of a plain page, on which generated clients depend.
+impl<T: ToSchema> ToSchema for KeyedPage<T> {
+    fn name() -> Cow<'static, str> {
+        Page::<T>::name()
+    }
+
+    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
+        Page::<T>::schemas(schemas);
+    }
+}
+
+fn page_schema<T: ToSchema>() -> ObjectBuilder {
+    let cursor = ObjectBuilder::new()
+        .schema_type(Type::Integer)
+        .format(Some(SchemaFormat::KnownFormat(KnownFormat::Int64)))
+        .minimum(Some(0))
+        .description(Some("Pass this as `cursor` to get the next page; absent on the last page."));
+    ObjectBuilder::new()
+        .description(Some("One page of a list."))
+        .property("items", ArrayBuilder::new().items(item::<T>()))
+        .required("items")
+        .property("next_cursor", cursor)
 }
 
 /// Numbers and strings are inlined; documents are referenced by name.

@@ -2,7 +2,9 @@
 
 use anyhow::Result;
 use clap::{ArgGroup, Args, Subcommand};
-use flotilla_api::{GuardMemoryView, GuardSeriesChange, GuardSeriesQuery, GuardSeriesView, GuardsQuery, Page};
+use flotilla_api::{
+    GuardMemoryView, GuardSeriesChange, GuardSeriesQuery, GuardSeriesView, GuardsQuery, KeyedPage, Page,
+};
 
 use super::call;
 use crate::cli::{ConnectionArguments, units};
@@ -83,19 +85,37 @@ pub(super) async fn all_pages<T>(ask: impl AsyncFn(Option<u64>) -> Result<Page<T
     }
 }
 
+/// `ask` gets `cursor` and `after`. The key is preferred, because a number skips a row if an earlier one is removed meanwhile.
+pub(super) async fn all_keyed_pages<T>(
+    ask: impl AsyncFn(Option<u64>, Option<String>) -> Result<KeyedPage<T>>,
+) -> Result<Vec<T>> {
+    let mut rows = Vec::new();
+    let mut page = ask(None, None).await?;
+    loop {
+        rows.extend(page.items);
+        page = match (page.next_after, page.next_cursor) {
+            (Some(after), _) => ask(None, Some(after)).await?,
+            (None, Some(cursor)) => ask(Some(cursor), None).await?,
+            (None, None) => return Ok(rows),
+        };
+    }
+}
+
 pub(super) async fn run(command: GuardCommand, format: Format) -> Result<()> {
     let limit = Some(PAGE_ROWS);
     match command {
         GuardCommand::List { connection, list } => {
             let client = connect(&connection)?;
-            let ask = async |cursor| call(client.guard_memories(&GuardsQuery { cursor, limit }).await);
-            list.print(format, all_pages(ask).await?, table_of_memories)
+            let ask = async |cursor, after| call(client.guard_memories(&GuardsQuery { cursor, after, limit }).await);
+            list.print(format, all_keyed_pages(ask).await?, table_of_memories)
         }
         GuardCommand::Show { connection, owner: MemoryArguments { account, memory }, list } => {
             let client = connect(&connection)?;
-            let query = GuardSeriesQuery { account, memory, cursor: None, limit };
-            let ask = async |cursor| call(client.guard_series(&GuardSeriesQuery { cursor, ..query.clone() }).await);
-            list.print(format, all_pages(ask).await?, table_of_series)
+            let query = GuardSeriesQuery { account, memory, cursor: None, after: None, limit };
+            let ask = async |cursor, after| {
+                call(client.guard_series(&GuardSeriesQuery { cursor, after, ..query.clone() }).await)
+            };
+            list.print(format, all_keyed_pages(ask).await?, table_of_series)
         }
         GuardCommand::Set { connection, owner, series, next, usual_size, create } => {
             let change = GuardSeriesChange {

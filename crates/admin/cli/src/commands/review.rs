@@ -5,7 +5,7 @@ use clap::{Args, Subcommand};
 use flotilla_api::{AccessQuery, ExpiryQuery, ExpiryView, LoginReview};
 
 use super::call;
-use super::guard::all_pages;
+use super::guard::all_keyed_pages;
 use crate::cli::{ConnectionArguments, units};
 use crate::connection::connect;
 use crate::list::{ListArguments, PAGE_ROWS};
@@ -61,17 +61,19 @@ pub(super) async fn run(command: ReviewCommand, format: Format) -> Result<()> {
     match command {
         ReviewCommand::Expiry { connection, within, kind, partners: ReviewedPartners { account, group }, list } => {
             let client = connect(&connection)?;
-            let query = ExpiryQuery { within_days: Some(within), kind, account, group, cursor, limit };
-            let ask = async |cursor| call(client.expiries(&ExpiryQuery { cursor, ..query.clone() }).await);
+            let query = ExpiryQuery { within_days: Some(within), kind, account, group, cursor, after: None, limit };
+            let ask =
+                async |cursor, after| call(client.expiries(&ExpiryQuery { cursor, after, ..query.clone() }).await);
             let table =
                 |rows: &[ExpiryView]| table_of_expiries(rows).or_if_empty(format!("nothing expires within {within} d"));
-            list.print(format, all_pages(ask).await?, table)
+            list.print(format, all_keyed_pages(ask).await?, table)
         }
         ReviewCommand::Access { connection, only, unused_for, partners: ReviewedPartners { account, group }, list } => {
             let client = connect(&connection)?;
-            let query = AccessQuery { only, account, group, unused_days: unused_for, cursor, limit };
-            let ask = async |cursor| call(client.login_reviews(&AccessQuery { cursor, ..query.clone() }).await);
-            list.print(format, all_pages(ask).await?, table_of_logins)
+            let query = AccessQuery { only, account, group, unused_days: unused_for, cursor, after: None, limit };
+            let ask =
+                async |cursor, after| call(client.login_reviews(&AccessQuery { cursor, after, ..query.clone() }).await);
+            list.print(format, all_keyed_pages(ask).await?, table_of_logins)
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use flotilla_api::{
     DeadlineView, DeadlinesQuery, Done, ExpectationOwnerQuery, ExpectationSettings, ExpectationView, ExpectationsQuery,
-    Page,
+    KeyedPage,
 };
 use reqwest::Method;
 
@@ -16,7 +16,7 @@ fn expectation_path(owner: &ExpectationOwnerQuery, name: &str) -> String {
 }
 
 impl Client {
-    pub async fn expectations(&self, query: &ExpectationsQuery) -> Result<Page<ExpectationView>, ClientError> {
+    pub async fn expectations(&self, query: &ExpectationsQuery) -> Result<KeyedPage<ExpectationView>, ClientError> {
         self.query("expectations", query).await
     }
 
@@ -38,7 +38,7 @@ impl Client {
         self.read(self.request(Method::DELETE, &expectation_path(owner, name))).await
     }
 
-    pub async fn deadlines(&self, query: &DeadlinesQuery) -> Result<Page<DeadlineView>, ClientError> {
+    pub async fn deadlines(&self, query: &DeadlinesQuery) -> Result<KeyedPage<DeadlineView>, ClientError> {
         self.query("deadlines", query).await
     }
 }

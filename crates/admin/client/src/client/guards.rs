@@ -1,16 +1,18 @@
 //! The memory of guards.
 
-use flotilla_api::{Done, GuardMemoryView, GuardSeriesChange, GuardSeriesQuery, GuardSeriesView, GuardsQuery, Page};
+use flotilla_api::{
+    Done, GuardMemoryView, GuardSeriesChange, GuardSeriesQuery, GuardSeriesView, GuardsQuery, KeyedPage,
+};
 use reqwest::Method;
 
 use super::{Client, ClientError};
 
 impl Client {
-    pub async fn guard_memories(&self, query: &GuardsQuery) -> Result<Page<GuardMemoryView>, ClientError> {
+    pub async fn guard_memories(&self, query: &GuardsQuery) -> Result<KeyedPage<GuardMemoryView>, ClientError> {
         self.query("guards", query).await
     }
 
-    pub async fn guard_series(&self, query: &GuardSeriesQuery) -> Result<Page<GuardSeriesView>, ClientError> {
+    pub async fn guard_series(&self, query: &GuardSeriesQuery) -> Result<KeyedPage<GuardSeriesView>, ClientError> {
         self.query("guards/series", query).await
     }
 

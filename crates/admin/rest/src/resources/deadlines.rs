@@ -1,7 +1,7 @@
 //! `deadlines`: how each account stands with each of its expectations.
 
 use actix_web::web;
-use flotilla_api::{CountedFileView, DeadlineResultView, DeadlineView, DeadlinesQuery, Page, from_ms};
+use flotilla_api::{CountedFileView, DeadlineResultView, DeadlineView, DeadlinesQuery, KeyedPage, from_ms};
 use flotilla_model::{
     AccountName, CountedFile, Deadline, DeadlineState, DeadlineWatch, Expectation, ExpectationKey, ExpectationOwner,
     State, expectations, transfers,
@@ -10,6 +10,7 @@ use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
+use serde::{Deserialize, Serialize};
 
 use super::owner_cursor::OwnerCursor;
 use super::reports::accounts_of;
@@ -94,13 +95,43 @@ fn matches_row(state: &State, scope: &Scope, query: &DeadlinesQuery, row: &Deadl
         && query.state.as_deref().is_none_or(|wanted| wanted == row.state())
 }
 
+/// Orders the rows of one account: its own expectations, then those of its groups.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+enum DeadlineRowKey {
+    Own {
+        name: String,
+    },
+    Group {
+        group: String,
+        name: String,
+    },
+    /// The reader may not learn the group's name, so the key has its position among the account's groups.
+    HiddenGroup {
+        position: usize,
+        name: String,
+    },
+}
+
+fn key_of(state: &State, scope: &Scope, row: &DeadlineRow<'_>) -> DeadlineRowKey {
+    let name = row.key.name.to_string();
+    match row.group() {
+        None => DeadlineRowKey::Own { name },
+        Some(group) if scope.view(state).hides_group(group) => {
+            let position = state.settings_of(row.account).groups().iter().position(|one| one.as_str() == group);
+            DeadlineRowKey::HiddenGroup { position: position.unwrap_or_default(), name }
+        }
+        Some(group) => DeadlineRowKey::Group { group: group.to_owned(), name },
+    }
+}
+
 pub async fn list(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
     query: web::Query<DeadlinesQuery>,
-) -> Result<web::Json<Page<DeadlineView>>, ApiError> {
+) -> Result<web::Json<KeyedPage<DeadlineView>>, ApiError> {
     let state = admin.view().state;
-    let cursor = OwnerCursor::new(&state, query.cursor, query.limit)?;
+    let cursor =
+        OwnerCursor::<AccountName, DeadlineRowKey>::new(&state, query.cursor, query.after.as_deref(), query.limit)?;
     // For a mistyped name, an empty list would suggest that nothing is missing.
     for owner in [(query.account.as_deref(), None), (None, query.group.as_deref())] {
         if owner != (None, None) {
@@ -112,9 +143,11 @@ pub async fn list(
     let now_ms = now_ms();
     let accounts = state.partners.accounts().iter().map(|(account, _)| account);
     let is_wanted = |row: &DeadlineRow<'_>| matches_row(&state, &scope, &query, row);
-    Ok(web::Json(cursor.page(
+    Ok(web::Json(cursor.page_by_owner(
         accounts.filter(|account| matches_account(&scope, &query, account)),
-        |account| rows_of(&state, account, now_ms).filter(is_wanted),
+        AccountName::clone,
+        |account| rows_of(&state, account, now_ms).filter(is_wanted).collect(),
+        |row| key_of(&state, &scope, row),
         |row| scope.shown(&state, describe(&state, &row)),
     )))
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use actix_web::web;
-use flotilla_api::{Done, ExpectationOwnerQuery, ExpectationSettings, ExpectationView, ExpectationsQuery, Page};
+use flotilla_api::{Done, ExpectationOwnerQuery, ExpectationSettings, ExpectationView, ExpectationsQuery, KeyedPage};
 use flotilla_model::{
     Command, Expectation, ExpectationKey, ExpectationOwner, NameError, PutExpectation, RemoveExpectation, State,
     expectations,
@@ -11,7 +11,8 @@ use flotilla_model::{
 pub use flotilla_routes::listed_weekdays;
 use flotilla_routes::{expectation_of, expectation_problem, expectation_settings, expectation_summary};
 
-use super::{changed, done, page_size, typed_name};
+use super::key_cursor::KeyCursor;
+use super::{changed, done, typed_name};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -32,17 +33,6 @@ pub(super) fn add(routes: &mut Routes) {
         .explained("Files that were counted for the next deadline keep counting if they match the new settings.")
         .refuses(&[Code::WrongState]);
     routes.delete("/expectations/{name}", remove).named("deleteExpectation", "Removes an expectation");
-}
-
-/// The rows that a cursor and a limit select. The cursor is the number of rows before the page.
-pub(super) fn part_of(cursor: Option<u64>, limit: Option<usize>) -> Result<Part, ApiError> {
-    let skip = usize::try_from(cursor.unwrap_or(0)).unwrap_or(usize::MAX);
-    Ok(Part { skip, ..Part::first(page_size(limit)?) })
-}
-
-pub(super) fn page_of<T>(part: &Part, found: Found<T>) -> web::Json<Page<T>> {
-    let end = part.skip.saturating_add(part.take);
-    web::Json(Page { items: found.items, next_cursor: (end < found.total).then_some(end as u64) })
 }
 
 fn owner_of(account: Option<&str>, group: Option<&str>) -> Result<Option<ExpectationOwner>, ApiError> {
@@ -66,9 +56,9 @@ pub async fn list(
     admin: web::Data<Admin>,
     _: Read,
     query: web::Query<ExpectationsQuery>,
-) -> Result<web::Json<Page<ExpectationView>>, ApiError> {
+) -> Result<web::Json<KeyedPage<ExpectationView>>, ApiError> {
     let state = admin.view().state;
-    let part = part_of(query.cursor, query.limit)?;
+    let cursor = KeyCursor::<ExpectationKey>::new(&state, query.cursor, query.after.as_deref(), query.limit)?;
     let owner = owner_of(query.account.as_deref(), query.group.as_deref())?;
     match &owner {
         Some(ExpectationOwner::Account(name)) if !state.partners.accounts().contains(name) => {
@@ -79,14 +69,11 @@ pub async fn list(
         }
         _ => {}
     }
-    let found = match owner {
-        Some(owner) => select(state.expectations.expectations_of(owner), &part, |_, _| SortKey::Number(0)),
-        None => {
-            let items = state.expectations.iter().skip(part.skip).take(part.take).collect();
-            Found { items, total: state.expectations.len() }
-        }
+    let rows: Box<dyn Iterator<Item = (&ExpectationKey, &Expectation)>> = match owner {
+        Some(owner) => Box::new(state.expectations.expectations_of(owner)),
+        None => Box::new(state.expectations.iter()),
     };
-    Ok(page_of(&part, found.map(|(key, row)| describe(&state, key, row))))
+    Ok(web::Json(cursor.page(rows, |(key, _)| ExpectationKey::clone(key), |(key, row)| describe(&state, key, row))))
 }
 
 /// Returns a range of the expectations, and their number. `text` is a part of the name or of the owner's name.

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{
-    Done, GuardMemoryView, GuardSeriesChange, GuardSeriesQuery, GuardSeriesView, GuardsQuery, Page, from_ms,
+    Done, GuardMemoryView, GuardSeriesChange, GuardSeriesQuery, GuardSeriesView, GuardsQuery, KeyedPage, from_ms,
 };
 use flotilla_model::{
     AccountName, Command, GuardBudget, GuardMemory, GuardSeries, GuardedFile, MemoryUsage, NumberRange, SeriesKey,
@@ -10,11 +10,10 @@ use flotilla_model::{
 };
 
 use super::done;
-use super::expectations::part_of;
+use super::key_cursor::KeyCursor;
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
-use crate::listing::Part;
 use crate::problems::Code;
 use crate::server::{Administer, Body, Operate, Read, now_ms};
 
@@ -35,12 +34,6 @@ pub(super) fn add(routes: &mut Routes) {
         .named("trustGuards", "Stops holding guarded files for the period that the guards lack after a recovery")
         .explained("A repetition of a file from that period then passes. Held files stay held.")
         .refuses(&[Code::NotFound, Code::VersionConflict]);
-}
-
-fn page_of<T, V>(rows: impl Iterator<Item = T>, part: &Part, describe: impl Fn(T) -> V) -> web::Json<Page<V>> {
-    let mut rows = rows.skip(part.skip);
-    let items = rows.by_ref().take(part.take).map(describe).collect();
-    web::Json(Page { items, next_cursor: rows.next().map(|_| (part.skip + part.take) as u64) })
 }
 
 fn memory_of(account: Option<&str>, memory: Option<&str>) -> Result<GuardMemory, ApiError> {
@@ -71,18 +64,19 @@ async fn list(
     admin: web::Data<Admin>,
     _: Read,
     query: web::Query<GuardsQuery>,
-) -> Result<web::Json<Page<GuardMemoryView>>, ApiError> {
+) -> Result<web::Json<KeyedPage<GuardMemoryView>>, ApiError> {
     let state = admin.view().state;
-    let part = part_of(query.cursor, query.limit)?;
+    let cursor = KeyCursor::<GuardMemory>::new(&state, query.cursor, query.after.as_deref(), query.limit)?;
     let entries_max = GuardBudget::of(&state.parameters).account;
-    Ok(page_of(memories(&state), &part, |(memory, usage, entries)| GuardMemoryView {
+    let view_of = |(memory, usage, entries): (GuardMemory, MemoryUsage, u64)| GuardMemoryView {
         account: memory.account().map(ToString::to_string),
         files: usage.files,
         series: usage.series,
         entries: memory.account().map(|_| entries),
         entries_max: memory.account().map(|_| entries_max),
         memory: if let GuardMemory::Shared(name) = memory { Some(name) } else { None },
-    }))
+    };
+    Ok(web::Json(cursor.page(memories(&state), |(memory, ..)| memory.clone(), view_of)))
 }
 
 fn describe((key, row): (&SeriesKey, &GuardSeries)) -> GuardSeriesView {
@@ -100,15 +94,16 @@ async fn series(
     admin: web::Data<Admin>,
     _: Read,
     query: web::Query<GuardSeriesQuery>,
-) -> Result<web::Json<Page<GuardSeriesView>>, ApiError> {
+) -> Result<web::Json<KeyedPage<GuardSeriesView>>, ApiError> {
     let state = admin.view().state;
-    let part = part_of(query.cursor, query.limit)?;
+    let cursor = KeyCursor::<String>::new(&state, query.cursor, query.after.as_deref(), query.limit)?;
     let memory = memory_of(query.account.as_deref(), query.memory.as_deref())?;
     if !state.guards.memories().any(|(known, _)| *known == memory) {
         return Err(ApiError::not_found(format!("the guards remember nothing for the {memory}")));
     }
     let rows = state.guards.series().range(SeriesKey { memory: memory.clone(), name: String::new() }..);
-    Ok(page_of(rows.take_while(|(key, _)| key.memory == memory), &part, describe))
+    let rows = rows.take_while(|(key, _)| key.memory == memory);
+    Ok(web::Json(cursor.page(rows, |(key, _)| key.name.clone(), describe)))
 }
 
 async fn trust(admin: web::Data<Admin>, Administer(caller): Administer) -> Result<web::Json<Done>, ApiError> {

@@ -9,6 +9,7 @@
 //! | `route_hazards` | loops, and routes that can double, lose or misdeliver a file |
 //! | `route_drafts`, `route_failures` | the checks, the preview and the failed events behind the console's route editor |
 //! | `settings_check` | the checks of texts and references that requests and the configuration file share |
+//! | `key_cursor` | the pages that continue from a key |
 //! | `owner_cursor` | the pages of lists that have some rows for each account |
 //! | `settings_form` | a form of the console's settings, saved as one change |
 //! | `staging` | the proposal of a change that does not fit in one log entry |
@@ -88,6 +89,7 @@ pub mod integration_search;
 pub mod integrations;
 mod join;
 pub mod join_tokens;
+mod key_cursor;
 mod lane_metrics;
 pub mod lanes;
 mod late_files;

@@ -7,7 +7,7 @@
 //! | `events`, `event_filters`, `event_changes`, `releases`, `lanes` | the event queue |
 //! | `read_only_endpoints`, `joining`, `peers`, `member_zone`, `removals`, `set_up`, `parameters`, `certificates`, `encryption`, `consensus` | the cluster |
 //! | `audit`, `audit_evidence`, `audit_reads`, `changes`, `history`, `receipts`, `reports`, `reviews`, `server_log` | logs and streams |
-//! | `requests`, `conditions`, `description`, `several_nodes` | HTTP and the client |
+//! | `requests`, `conditions`, `description`, `several_nodes`, `keyed_pages` | HTTP and the client |
 //! | `configuration`, `configuration_emergencies`, `configuration_pitfalls`, `configuration_services` | the configuration as one file |
 //! | `expectations` | expected files and their deadlines |
 //! | `invitations` | invitations, also from a file |
@@ -54,6 +54,7 @@ mod history;
 mod integration_changes;
 mod invitations;
 mod joining;
+mod keyed_pages;
 mod lanes;
 mod lockout;
 mod login_rules;

@@ -16,6 +16,7 @@ use self::arguments::{ExpectArguments, WhichExpectation};
 use super::added::Saving;
 use super::call;
 use super::dropped::{self, Dropped};
+use super::guard::all_keyed_pages;
 use crate::connection::connect;
 use crate::output::{Format, Table, answer, or_dash, printable, table};
 
@@ -88,29 +89,16 @@ fn naming_option(mut error: ClientError) -> ClientError {
 }
 
 async fn deadlines(client: &Client, query: DeadlinesQuery) -> Result<Vec<DeadlineView>> {
-    let mut rows = Vec::new();
-    let mut query = DeadlinesQuery { limit: Some(PAGE_ROWS), ..query };
-    loop {
-        let page = call(client.deadlines(&query).await)?;
-        rows.extend(page.items);
-        query.cursor = page.next_cursor;
-        if query.cursor.is_none() {
-            return Ok(rows);
-        }
-    }
+    let query = DeadlinesQuery { limit: Some(PAGE_ROWS), ..query };
+    let ask = async |cursor, after| call(client.deadlines(&DeadlinesQuery { cursor, after, ..query.clone() }).await);
+    all_keyed_pages(ask).await
 }
 
 async fn expectations(client: &Client, query: ExpectationsQuery) -> Result<Vec<ExpectationView>> {
-    let mut rows = Vec::new();
-    let mut query = ExpectationsQuery { limit: Some(PAGE_ROWS), ..query };
-    loop {
-        let page = call(client.expectations(&query).await)?;
-        rows.extend(page.items);
-        query.cursor = page.next_cursor;
-        if query.cursor.is_none() {
-            return Ok(rows);
-        }
-    }
+    let query = ExpectationsQuery { limit: Some(PAGE_ROWS), ..query };
+    let ask =
+        async |cursor, after| call(client.expectations(&ExpectationsQuery { cursor, after, ..query.clone() }).await);
+    all_keyed_pages(ask).await
 }
 
 async fn save(arguments: ExpectArguments, saving: Saving, format: Format) -> Result<()> {

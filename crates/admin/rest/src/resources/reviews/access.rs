@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use actix_web::web;
-use flotilla_api::{AccessQuery, LoginReview, LoginState, Page, SourceKind, from_ms};
+use flotilla_api::{AccessQuery, KeyedPage, LoginReview, LoginState, SourceKind, from_ms};
 use flotilla_model::reviews::{LoginName, UnusedRule};
 use flotilla_model::{
     Account, Administrator, Integration, IntegrationName, Login, LoginKind, LoginUse, Password, Protocol, Right, State,
     partners,
 };
+use serde::{Deserialize, Serialize};
 
 use super::{DAY_MS, ways_in};
 use crate::Admin;
@@ -27,9 +28,23 @@ enum Entry<'a> {
     As2(&'a IntegrationName, Login<'a>),
 }
 
+#[derive(Clone, Copy)]
 enum EntryOwner<'a> {
     Administrator(&'a Administrator),
     Account(&'a Account),
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+enum EntryOwnerKey {
+    Administrator(String),
+    Account(String),
+}
+
+/// Orders the entries of one owner: the owner's own login first, and each login before its AS2 partners.
+#[derive(Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct EntryKey {
+    further_login: Option<String>,
+    as2_partner: Option<String>,
 }
 
 struct Review<'a> {
@@ -51,11 +66,17 @@ pub async fn search(
 }
 
 /// This blocks.
-pub(super) fn page(state: &State, scope: &Scope, query: &AccessQuery) -> Result<Page<LoginReview>, ApiError> {
-    let cursor = OwnerCursor::new(state, query.cursor, query.limit)?;
+pub(super) fn page(state: &State, scope: &Scope, query: &AccessQuery) -> Result<KeyedPage<LoginReview>, ApiError> {
+    let cursor = OwnerCursor::<EntryOwnerKey, EntryKey>::new(state, query.cursor, query.after.as_deref(), query.limit)?;
     let review = Review { state, scope, rule: UnusedRule::of(state), now_ms: now_ms() };
     let owners = owners(state, scope, query)?.into_iter();
-    Ok(cursor.page(owners, |owner| entries(&review, owner, query), |entry| review.describe(entry)))
+    Ok(cursor.page_by_owner(
+        owners,
+        EntryOwner::key,
+        |owner| entries(&review, owner, query),
+        |entry| entry.key(),
+        |entry| review.describe(entry),
+    ))
 }
 
 fn owners<'a>(state: &'a State, scope: &Scope, query: &AccessQuery) -> Result<Vec<EntryOwner<'a>>, ApiError> {
@@ -107,7 +128,25 @@ fn find(state: &State, scope: &Scope, query: &AccessQuery, part: &Part) -> Resul
     Ok(found.map(|entry| review.describe(entry)))
 }
 
+impl EntryOwner<'_> {
+    fn key(self) -> EntryOwnerKey {
+        match self {
+            Self::Administrator(row) => EntryOwnerKey::Administrator(row.name.to_string()),
+            Self::Account(row) => EntryOwnerKey::Account(row.name.to_string()),
+        }
+    }
+}
+
 impl<'a> Entry<'a> {
+    fn key(self) -> EntryKey {
+        let further = |login: Login<'_>| (*login.name() != login.account.name).then(|| login.name().to_string());
+        match self {
+            Self::Administrator(_) => EntryKey::default(),
+            Self::Login(login) => EntryKey { further_login: further(login), as2_partner: None },
+            Self::As2(name, login) => EntryKey { further_login: further(login), as2_partner: Some(name.to_string()) },
+        }
+    }
+
     fn name(self) -> &'a str {
         match self {
             Self::Administrator(row) => row.name.as_str(),

@@ -7,9 +7,8 @@ pub(crate) mod paged_expiries;
 mod ways_in;
 
 use actix_web::web;
-use flotilla_api::{AccessQuery, ExpiryQuery, ExpiryView, LoginReview, Page};
+use flotilla_api::{AccessQuery, ExpiryQuery, ExpiryView, KeyedPage, LoginReview};
 
-use super::expectations::{page_of, part_of};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -33,18 +32,18 @@ pub(super) fn add(routes: &mut Routes) {
 
 async fn expiries(
     admin: web::Data<Admin>,
-    guard: ReadOf,
+    ReadOf(scope): ReadOf,
     query: web::Query<ExpiryQuery>,
-) -> Result<web::Json<Page<ExpiryView>>, ApiError> {
-    let part = part_of(query.cursor, query.limit)?;
-    Ok(page_of(&part, expiry::search(&admin, guard, query.into_inner(), part.clone()).await?))
+) -> Result<web::Json<KeyedPage<ExpiryView>>, ApiError> {
+    let page = web::block(move || expiry::page(&admin, &scope, &query)).await;
+    page.map_err(|error| ApiError::internal(error.to_string()))?.map(web::Json)
 }
 
 async fn logins(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
     query: web::Query<AccessQuery>,
-) -> Result<web::Json<Page<LoginReview>>, ApiError> {
+) -> Result<web::Json<KeyedPage<LoginReview>>, ApiError> {
     let state = admin.view().state;
     let page = web::block(move || access::page(&state, &scope, &query)).await;
     page.map_err(|error| ApiError::internal(error.to_string()))?.map(web::Json)

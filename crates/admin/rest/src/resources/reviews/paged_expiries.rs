@@ -19,15 +19,15 @@ struct BuiltExpiries {
 pub(crate) struct PagedExpiries(Mutex<Option<BuiltExpiries>>);
 
 impl PagedExpiries {
-    /// A request without a cursor always gets a new list.
+    /// A request for a first page always gets a new list.
     pub(super) fn list(
         &self,
-        cursor: Option<u64>,
+        is_later_page: bool,
         accounts_digest: u64,
         now: Instant,
         build: impl FnOnce() -> Vec<Expiry>,
     ) -> Arc<[Expiry]> {
-        if cursor.is_some_and(|cursor| cursor > 0)
+        if is_later_page
             && let Some(built) = self.0.lock().as_ref()
             && built.accounts_digest == accounts_digest
             && now < built.begun + AGE_MAX
@@ -51,15 +51,11 @@ mod tests {
     fn only_later_pages_reuse_a_recent_list_of_the_same_accounts() {
         let paged = PagedExpiries::default();
         let start = Instant::now();
-        for (cursor, digest, seconds, expected) in [
-            (None, 1, 0, true),
-            (Some(5), 1, 1, false),
-            (None, 1, 2, true),
-            (Some(5), 2, 3, true),
-            (Some(5), 2, 13, true),
-        ] {
+        for (is_later_page, digest, seconds, expected) in
+            [(false, 1, 0, true), (true, 1, 1, false), (false, 1, 2, true), (true, 2, 3, true), (true, 2, 13, true)]
+        {
             let mut was_built = false;
-            paged.list(cursor, digest, start + Duration::from_secs(seconds), || {
+            paged.list(is_later_page, digest, start + Duration::from_secs(seconds), || {
                 was_built = true;
                 Vec::new()
             });
