@@ -102,8 +102,9 @@ fn has_current_rejection(row: &Transfer) -> bool {
 /// may only have been put aside, and its sender has to correct it.
 pub(crate) fn is_partly_delivered(state: &State, row: &Transfer) -> bool {
     let is_at_site = row.names().iter().any(|name| matches!(name.place, NameScope::Site { sent_ms: Some(_), .. }));
-    let has_left =
-        is_at_site || !row.receivers().is_empty() || flotilla_model::gate::was_readable_in_share(state, row.id);
+    // A rejection with a fault may have stopped the payment that the folder's owner was going to make.
+    let is_shared = row.last_fault().is_none() && flotilla_model::gate::was_readable_in_share(state, row.id);
+    let has_left = is_at_site || !row.receivers().is_empty() || is_shared;
     has_left && (has_current_rejection(row) || known_fault(state, row).is_none())
 }
 

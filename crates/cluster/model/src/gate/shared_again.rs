@@ -4,7 +4,7 @@
 use super::was_readable_in_share;
 use crate::names::{AccountName, FilePath};
 use crate::queue::EventRecord;
-use crate::routes::{Route, Step};
+use crate::routes::{Route, Step, passing_steps};
 use crate::state::State;
 use crate::transfers::Transfer;
 use crate::{Feature, Rejection, SharedBeforeChecks};
@@ -15,11 +15,10 @@ fn normal_steps(route: &Route) -> &[Step] {
 
 /// The first step that may put the file at `path` into a shared folder.
 fn sharing_step(state: &State, account: &AccountName, path: &FilePath, route: &Route) -> Option<usize> {
-    let is_in_share = state.share_around(account, path).is_some();
     normal_steps(route).iter().position(|step| {
         let names_files = matches!(step.kind(), "copy" | "move" | "afterwards") || !route.has_work_area();
-        let copies_in_share = is_in_share && step.kind() == "copy" && !step.passes_file_on();
-        copies_in_share || (names_files && step.sharing_of(state, account, path).is_some())
+        step.may_copy_within_share(state, account, path)
+            || (names_files && step.sharing_of(state, account, path).is_some())
     })
 }
 
@@ -56,9 +55,10 @@ pub(crate) fn is_finally_shared(state: &State, event: &EventRecord) -> bool {
     !super::has_waiting_part(state, file) && (super::has_gone_beyond_shares(state, file) || !names.any(is_awaited))
 }
 
-/// Whether the cancelled run's file needs no bar, which would only hide its delivered copies.
-pub(crate) fn stays_readable(state: &State, event: &EventRecord) -> bool {
+/// Whether the file of an unfinished run needs no bar, which would only hide its delivered copies.
+pub(super) fn stays_readable(state: &State, event: &EventRecord) -> bool {
     state.formats().has(Feature::BalancedDays)
         && is_finally_shared(state, event)
+        && (passing_steps(&event.route.steps).next().is_none() || super::is_last_run(state, event))
         && event.file().is_some_and(|own| !super::withheld_copies::has_withheld_copy(state, own.transfer))
 }

@@ -49,7 +49,7 @@ pub(crate) fn note_checks(state: &mut State, event: &EventRecord, reached: u32) 
                 state.gate.change_standing(file, |row| row.bar = None);
             }
         }
-    } else if event.kind == EventKind::FileReceived {
+    } else if event.kind == EventKind::FileReceived && !super::shared_again::stays_readable(state, event) {
         let unchecked = checks_of(&event.route).map(|checks| Bar::Unchecked { checks });
         for file in track(state, event).into_iter().filter(|file| !is_shared(*file)) {
             state.gate.change_standing(file, |row| row.bar = row.bar.or(unchecked));

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::addressee::Addressee;
 use super::endings::end_facts;
-use super::fact::{Affected, ClosureKind, DeliveryPlan, FactKind, Occasion, WorkPhase};
+use super::fact::{Affected, ClosureKind, DeliveryPlan, Fact, FactKind, Occasion, WorkPhase};
 use super::ledger::FileLedger;
 use super::recording::{fact_now, is_recording, record};
 use super::shares::with_share;
@@ -262,6 +262,16 @@ impl Transfer {
         let found =
             later.find(|fact| matches!(&fact.kind, FactKind::Owed(plan) if plan.occasion == Occasion::Resubmission));
         found.map(|fact| fact.at_ms)
+    }
+
+    /// Whether the file had reached all its destinations before it was resubmitted, so that a failure concerns only a repetition.
+    pub(crate) fn has_failed_only_in_repetition(&self) -> bool {
+        let is_resubmission =
+            |fact: &Fact| matches!(&fact.kind, FactKind::Owed(plan) if plan.occasion == Occasion::Resubmission);
+        let Some(first) = self.facts().iter().position(is_resubmission) else { return false };
+        let ledger = FileLedger::of(&self.facts()[..first], u64::MAX);
+        let mut owed = ledger.obligations.iter().filter(|one| !one.is_void()).peekable();
+        !self.is_rejected() && owed.peek().is_some() && owed.all(|one| one.is_delivered() && !one.is_fallback)
     }
 
     /// Whether a run of another account has selected the file since its last resubmission.

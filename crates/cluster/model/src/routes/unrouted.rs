@@ -120,6 +120,18 @@ impl Step {
         shared.iter().any(|one| one.starts_with(known) && is_new_share(one)).then_some(ShareOutlook::Possible)
     }
 
+    /// Whether the step may give a file that lies in a shared folder a second name in a shared folder.
+    pub(crate) fn may_copy_within_share(&self, state: &State, account: &AccountName, path: &FilePath) -> bool {
+        let Self::Action { kind: ActionKind::Copy, settings } = self else { return false };
+        let is_shared = |folder: String| {
+            let target = FilePath::parse(&format!("{}/file", folder.trim_matches('/')));
+            folder.contains('{') || target.is_ok_and(|target| state.share_around(account, &target).is_some())
+        };
+        !self.passes_file_on()
+            && state.share_around(account, path).is_some()
+            && Reach::of(settings).folder.is_none_or(is_shared)
+    }
+
     fn writes_results(&self) -> bool {
         matches!(self.kind(), "compress" | "decompress" | "encrypt" | "decrypt" | "sign" | "verify" | "convert")
     }

@@ -22,8 +22,8 @@ pub enum TransferRejection {
     #[error("the stopped parts or copies of file {transfer} could be delivered beside the new ones: {remedy}")]
     StoppedCopiesRemain { transfer: TransferId, remedy: String },
     #[error(
-        "file {transfer} has been readable in a shared folder, and its route would put another copy there before its checks: \
-         put that step after the last `guard`, `hold` or `fail`, or use `transfer resend` for a site"
+        "transfer {transfer} has been readable in a shared folder, and its route would put another copy there before its checks: \
+         put that step after the last `guard`, `hold` or `fail`, or use `transfer resubmit --to SITE`"
     )]
     SharedBeforeChecks { transfer: TransferId },
 }

@@ -73,7 +73,12 @@ async fn propose(context: Arc<Context>, name: String, language: String, remote: 
     let state = context.state();
     let address = name.trim().to_owned();
     // Mail addresses have no index, so the search reads all logins.
-    let mut logins = match context.large_requests.run(move || logins_at(&state, &address)).await {
+    let found = if address.contains('@') {
+        context.large_requests.run(move || logins_at(&state, &address)).await
+    } else {
+        Ok(Vec::new())
+    };
+    let mut logins = match found {
         Ok(logins) => logins,
         Err(error) => return tracing::warn!(client = remote, ?error, "a request for a password reset has failed"),
     };
@@ -87,7 +92,7 @@ async fn propose(context: Arc<Context>, name: String, language: String, remote: 
 
 /// The logins with this mail address that can be reset. A name can look like an address, and then means only its own login.
 fn logins_at(state: &State, address: &str) -> Vec<AccountName> {
-    if !address.contains('@') || state.login_called(address).is_some() {
+    if state.login_called(address).is_some() {
         return Vec::new();
     }
     state

@@ -71,9 +71,9 @@ async fn export(
     _: Read,
     query: web::Query<ExportQuery>,
 ) -> Result<web::Json<ConfigurationExport>, ApiError> {
+    let turn = large_tree_turn().await;
     let state = admin.latest_view().await.state;
     let secrets = admin.parts().secrets.clone();
-    let turn = large_tree_turn().await;
     let writing = web::block(move || {
         // This thread holds the turn, because it continues if the client leaves.
         let _turn = turn;

@@ -133,7 +133,10 @@ impl Fetching<'_> {
         let file = match taken.removal {
             _ if !self.removes() => return None,
             Removal::Postponed => {
-                tally.remark(&one.file.path, "it stays at the site until the next run has compared its contents");
+                tally.remark(
+                    &one.file.path,
+                    "not removed by this run; if it is still there, the next run compares its contents",
+                );
                 return None;
             }
             Removal::Refused(why) => {

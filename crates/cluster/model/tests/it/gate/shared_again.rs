@@ -142,3 +142,46 @@ fn a_second_copy_that_is_deleted_before_its_checks_is_no_repetition() {
         assert_eq!(so_far(&state).total.delivered_again.count, repetitions, "{deleted}");
     }
 }
+
+#[test]
+fn repetitions_that_end_without_a_result_leave_a_delivered_file_as_it_was() {
+    for (sends, ending) in [(false, EventAction::Cancel), (true, EventAction::Cancel), (true, EventAction::Discard)] {
+        let mut steps = guarded_with(copy_to_share());
+        steps.extend(sends.then(send));
+        let mut state = sharing(steps);
+        let first = payment(&mut state, 1);
+        change(&mut state, first, place(&["out/x"], false));
+        if sends {
+            assert!(deliver(&mut state, first));
+        } else {
+            ended(&mut state, first, WorkEnd::Done);
+        }
+
+        apply(&mut state, [resubmit(1)]);
+        let second = claimed(&mut state, 1, 1)[0];
+        ended(&mut state, second, failed());
+        apply(&mut state, [operate(second, ending)]);
+        assert!(!is_withheld(&state, "payments/x"), "{sends}");
+
+        apply(&mut state, [resubmit(1)]);
+        let third = claimed(&mut state, 1, 1)[0];
+        change(&mut state, third, RunChange::Guard(Box::new(with_id("1"))));
+        ended(&mut state, third, WorkEnd::Returned);
+        state.apply(&operate(third, EventAction::Reject(decision(&state, third, 0)))).unwrap();
+        assert!(!is_withheld(&state, "payments/x"), "{sends}");
+        assert_eq!(super::later_runs::upload(&state).state, TransferState::Processed, "{sends}");
+    }
+}
+
+#[test]
+fn an_upload_in_a_share_is_resubmitted_unless_it_is_copied_there_before_a_check() {
+    for (folder, is_refused) in [("backup", false), ("out/again", true)] {
+        let copy = step(ActionKind::Copy, &format!(r#""folder":"{folder}""#));
+        let mut state = sharing(vec![action(ActionKind::Guard)]);
+        let id = arrives(&mut state, "out/pay1", 1);
+        change(&mut state, id, RunChange::Guard(Box::new(with_id("1"))));
+        ended(&mut state, id, WorkEnd::Done);
+        apply(&mut state, [route("a", "file.received", vec![copy, action(ActionKind::Guard)])]);
+        assert_eq!(state.apply(&resubmit(1)).is_err(), is_refused, "{folder}");
+    }
+}
