@@ -63,7 +63,7 @@ pub(crate) fn resubmit_transfer(
     // The route of a stopped link has made all of its deliveries.
     let is_delivered = matches!(row.mark(), None | Some(Undelivered::LinkSuspended | Undelivered::LinkWithdrawn));
     let has_ended_well = row.state == TransferState::Processed && !has_failed && former.is_none();
-    let was_processed = is_delivered && (has_ended_well || row.has_failed_only_in_repetition());
+    let was_processed = is_delivered && (has_ended_well || gate::is_still_delivered(state, &row));
     let may_be_held = legacy::has_gate(state) || route.steps.iter().any(|step| matches!(step.kind(), "guard" | "hold"));
     let file = FileSubject { path: row.path, blob: row.blob, length: row.length, sha256: row.sha256, transfer: id };
     gate::note_resubmission(state, id, &route);

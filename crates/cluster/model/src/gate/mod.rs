@@ -153,7 +153,7 @@ pub(crate) use refusals::has_failed_to_send;
 pub(crate) use repeated_results::{is_doubled_without_guard, repeated_results};
 pub(crate) use sender_entries::{FolderEntries, SenderEntry};
 pub(crate) use served_folders::ServedFolders;
-pub(crate) use shared_again::{check_repeated_sharing, is_finally_shared, repeating_step};
+pub(crate) use shared_again::{check_repeated_sharing, is_finally_shared, is_still_delivered, repeating_step};
 pub(crate) use shared_uploads::{
     is_release_outdated, note_readable_upload, note_unread_upload, unread_upload, unshared_upload,
 };

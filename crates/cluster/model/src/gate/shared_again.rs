@@ -1,12 +1,15 @@
 //! Further runs of a file that readers may already have taken from a shared folder. A bar hides all copies of a file, so such a run
 //! could not take back its own copy without the delivered one.
 
+use super::copies::RunEnd;
 use super::was_readable_in_share;
+use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath};
 use crate::queue::EventRecord;
-use crate::routes::{Route, Step, passing_steps};
+use crate::routes::{Route, Step};
+use crate::runs::WorkFile;
 use crate::state::State;
-use crate::transfers::Transfer;
+use crate::transfers::{NameScope, Transfer};
 use crate::{Feature, Rejection, SharedBeforeChecks};
 
 fn normal_steps(route: &Route) -> &[Step] {
@@ -55,10 +58,45 @@ pub(crate) fn is_finally_shared(state: &State, event: &EventRecord) -> bool {
     !super::has_waiting_part(state, file) && (super::has_gone_beyond_shares(state, file) || !names.any(is_awaited))
 }
 
-/// Whether the file of an unfinished run needs no bar, which would only hide its delivered copies.
-pub(super) fn stays_readable(state: &State, event: &EventRecord) -> bool {
+/// Whether one of the files of an unfinished run needs no bar, which would only hide its delivered copies.
+pub(super) fn stays_readable(state: &State, event: &EventRecord, file: TransferId) -> bool {
+    let is_own = event.file().is_some_and(|own| own.transfer == file);
     state.formats().has(Feature::BalancedDays)
-        && is_finally_shared(state, event)
-        && (passing_steps(&event.route.steps).next().is_none() || super::is_last_run(state, event))
-        && event.file().is_some_and(|own| !super::withheld_copies::has_withheld_copy(state, own.transfer))
+        && was_readable_in_share(state, file)
+        && (!is_own || is_finally_shared(state, event))
+        && !super::has_waiting_part(state, file)
+        && !super::withheld_copies::has_withheld_copy(state, file)
+        && state.transfer(file).is_some_and(|row| !awaits_later_run(state, row))
+}
+
+/// Whether a schedule of any account is going to take one of the upload's names to a destination that lacks the file.
+fn awaits_later_run(state: &State, upload: &Transfer) -> bool {
+    let is_awaited = |account: &AccountName, path: &FilePath| {
+        state.file(account, path).filter(|entry| entry.transfer == upload.id).is_some_and(|entry| {
+            let one = WorkFile { account: account.clone(), file: entry.subject(path.clone()) };
+            state.awaits_further_delivery(&one, |_| false)
+        })
+    };
+    let named = upload.names().iter().filter_map(|name| match &name.place {
+        NameScope::Account(account) => Some((account, &name.path)),
+        NameScope::Site { .. } => None,
+    });
+    let received = upload.receivers().iter().map(|one| (&one.account, &one.path));
+    upload.may_lack_receivers()
+        || named.chain(received).chain([(&upload.account, &upload.path)]).any(|(account, path)| {
+            let at = state.place(account, path.as_str());
+            is_awaited(account, path) || FilePath::parse(&at.path).is_ok_and(|path| is_awaited(&at.owner, &path))
+        })
+}
+
+/// Whether a run has completed the guarded file's deliveries, and the later runs have taken nothing back by their failure.
+pub(crate) fn is_still_delivered(state: &State, upload: &Transfer) -> bool {
+    let gate = &state.gate;
+    let file = upload.id;
+    let is_kept_back =
+        || was_readable_in_share(state, file) || !upload.receivers().is_empty() || awaits_later_run(state, upload);
+    gate.records_of(file).any(|(_, record)| record.end == Some(RunEnd::Completed) && !record.is_fallback)
+        && !gate.is_refused(file)
+        && !(gate.has_bar(file) && is_kept_back())
+        && upload.has_failed_only_in_repetition()
 }

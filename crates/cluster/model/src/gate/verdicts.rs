@@ -49,9 +49,11 @@ pub(crate) fn note_checks(state: &mut State, event: &EventRecord, reached: u32) 
                 state.gate.change_standing(file, |row| row.bar = None);
             }
         }
-    } else if event.kind == EventKind::FileReceived && !super::shared_again::stays_readable(state, event) {
+    } else if event.kind == EventKind::FileReceived {
         let unchecked = checks_of(&event.route).map(|checks| Bar::Unchecked { checks });
-        for file in track(state, event).into_iter().filter(|file| !is_shared(*file)) {
+        let mut files = Vec::from_iter(track(state, event));
+        files.retain(|file| !is_shared(*file) && !super::shared_again::stays_readable(state, event, *file));
+        for file in files {
             state.gate.change_standing(file, |row| row.bar = row.bar.or(unchecked));
         }
     }

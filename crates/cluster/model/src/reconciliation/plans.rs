@@ -271,7 +271,7 @@ impl Transfer {
         let Some(first) = self.facts().iter().position(is_resubmission) else { return false };
         let ledger = FileLedger::of(&self.facts()[..first], u64::MAX);
         let mut owed = ledger.obligations.iter().filter(|one| !one.is_void()).peekable();
-        !self.is_rejected() && owed.peek().is_some() && owed.all(|one| one.is_delivered() && !one.is_fallback)
+        owed.peek().is_some() && owed.all(|one| one.is_delivered() && !one.is_fallback)
     }
 
     /// Whether a run of another account has selected the file since its last resubmission.

@@ -185,3 +185,56 @@ fn an_upload_in_a_share_is_resubmitted_unless_it_is_copied_there_before_a_check(
         assert_eq!(state.apply(&resubmit(1)).is_err(), is_refused, "{folder}");
     }
 }
+
+#[test]
+fn a_file_whose_first_run_never_completed_is_rejected_after_any_number_of_resubmissions() {
+    let mut state = sharing(vec![action(ActionKind::Guard), send(), action(ActionKind::Hold), copy_to_share()]);
+    let first = payment(&mut state, 1);
+    send_file(&mut state, first, 0);
+    ended(&mut state, first, failed());
+    apply(&mut state, [operate(first, EventAction::Discard), resubmit(1)]);
+    let second = claimed(&mut state, 1, 1)[0];
+    apply(&mut state, [operate(second, EventAction::Cancel), resubmit(1)]);
+
+    let third = claimed(&mut state, 1, 1)[0];
+    change(&mut state, third, RunChange::Guard(Box::new(with_id("1"))));
+    ended(&mut state, third, WorkEnd::Returned);
+    state.apply(&operate(third, EventAction::Reject(decision(&state, third, 0)))).unwrap();
+    assert!(super::later_runs::upload(&state).is_shown_as_rejected());
+}
+
+#[test]
+fn a_failed_repetition_bars_a_shared_file_only_while_a_schedule_still_owes_it() {
+    for is_paid in [false, true] {
+        let mut state = sharing(guarded_with(copy_to_share()));
+        apply(&mut state, [super::later_runs::schedule("", vec![send()])]);
+        let first = payment(&mut state, 1);
+        assert!(finishes(&mut state, first, &[place(&["out/x"], false)]));
+        if is_paid {
+            let paying = super::later_runs::run_with(&mut state, "pay1");
+            assert!(deliver(&mut state, paying));
+        }
+
+        apply(&mut state, [resubmit(1)]);
+        let second = claimed(&mut state, 1, 1)[0];
+        apply(&mut state, [operate(second, EventAction::Cancel)]);
+        assert_eq!(is_withheld(&state, "payments/x"), !is_paid);
+    }
+}
+
+#[test]
+fn a_file_that_a_cancelled_repetition_has_stopped_in_another_account_does_not_read_as_processed() {
+    let mut state = sharing(guarded_with(step(ActionKind::Copy, r#""account":"b""#)));
+    let first = payment(&mut state, 1);
+    let copy = RunChange::Place { account: Some(name("b")), paths: vec![path("in/x")], moves: false, replaces: false };
+    assert!(finishes(&mut state, first, &[copy]));
+    apply(&mut state, [resubmit(1)]);
+    let second = claimed(&mut state, 1, 1)[0];
+    apply(&mut state, [operate(second, EventAction::Cancel), resubmit(1)]);
+
+    let third = claimed(&mut state, 1, 1)[0];
+    change(&mut state, third, RunChange::Guard(Box::new(with_id("1"))));
+    ended(&mut state, third, WorkEnd::Returned);
+    state.apply(&operate(third, EventAction::Reject(decision(&state, third, 0)))).unwrap();
+    assert!(super::later_runs::upload(&state).is_shown_as_rejected());
+}
