@@ -6,7 +6,7 @@ use super::was_readable_in_share;
 use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath};
 use crate::queue::EventRecord;
-use crate::routes::{Route, Step};
+use crate::routes::{Route, Step, all_routes_of, passing_steps};
 use crate::runs::WorkFile;
 use crate::state::State;
 use crate::transfers::{NameScope, Transfer};
@@ -69,12 +69,18 @@ pub(super) fn stays_readable(state: &State, event: &EventRecord, file: TransferI
         && state.transfer(file).is_some_and(|row| !awaits_later_run(state, row))
 }
 
-/// Whether a schedule of any account is going to take one of the upload's names to a destination that lacks the file.
+fn delivering_routes<'a>(state: &'a State, account: &'a AccountName) -> impl Iterator<Item = &'a Route> {
+    all_routes_of(state, account).filter(|route| passing_steps(&route.steps).next().is_some())
+}
+
+/// Whether a schedule of any account may be going to take one of the upload's names to a destination that lacks the file.
 fn awaits_later_run(state: &State, upload: &Transfer) -> bool {
     let is_awaited = |account: &AccountName, path: &FilePath| {
         state.file(account, path).filter(|entry| entry.transfer == upload.id).is_some_and(|entry| {
             let one = WorkFile { account: account.clone(), file: entry.subject(path.clone()) };
-            state.awaits_further_delivery(&one, |_| false)
+            // Elsewhere, a schedule for old files counts as a clean-up, even if it delivers.
+            delivering_routes(state, account).any(|route| route.only_takes_old_files() && route.takes(path))
+                || state.awaits_further_delivery(&one, |_| false)
         })
     };
     let named = upload.names().iter().filter_map(|name| match &name.place {
@@ -82,7 +88,12 @@ fn awaits_later_run(state: &State, upload: &Transfer) -> bool {
         NameScope::Site { .. } => None,
     });
     let received = upload.receivers().iter().map(|one| (&one.account, &one.path));
+    // A row keeps no name from the move of a folder.
+    let may_have_moved = upload.may_lack_renames()
+        || state.file(&upload.account, &upload.path).is_none_or(|entry| entry.transfer != upload.id);
+    let selects = |route: &Route| route.steps.iter().any(|step| matches!(step.kind(), "select" | "wait-for"));
     upload.may_lack_receivers()
+        || (may_have_moved && delivering_routes(state, &upload.account).any(selects))
         || named.chain(received).chain([(&upload.account, &upload.path)]).any(|(account, path)| {
             let at = state.place(account, path.as_str());
             is_awaited(account, path) || FilePath::parse(&at.path).is_ok_and(|path| is_awaited(&at.owner, &path))

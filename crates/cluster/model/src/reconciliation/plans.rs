@@ -6,6 +6,7 @@ use super::addressee::Addressee;
 use super::endings::end_facts;
 use super::fact::{Affected, ClosureKind, DeliveryPlan, Fact, FactKind, Occasion, WorkPhase};
 use super::ledger::FileLedger;
+use super::obligation::Obligation;
 use super::recording::{fact_now, is_recording, record};
 use super::shares::with_share;
 use super::values::values_of_name;
@@ -271,7 +272,13 @@ impl Transfer {
         let Some(first) = self.facts().iter().position(is_resubmission) else { return false };
         let ledger = FileLedger::of(&self.facts()[..first], u64::MAX);
         let mut owed = ledger.obligations.iter().filter(|one| !one.is_void()).peekable();
-        owed.peek().is_some() && owed.all(|one| one.is_delivered() && !one.is_fallback)
+        let has_arrived = |one: &Obligation<'_>| one.is_delivered() && !one.is_fallback;
+        // A resubmission may have added a destination, and a receipt may have refused a copy since.
+        let all = FileLedger::of(self.facts(), u64::MAX).obligations;
+        let is_served = |one: &Obligation<'_>| {
+            one.is_void() || all.iter().any(|other| other.destination == one.destination && has_arrived(other))
+        };
+        owed.peek().is_some() && owed.all(has_arrived) && all.iter().all(is_served)
     }
 
     /// Whether a run of another account has selected the file since its last resubmission.

@@ -238,3 +238,20 @@ fn a_file_that_a_cancelled_repetition_has_stopped_in_another_account_does_not_re
     state.apply(&operate(third, EventAction::Reject(decision(&state, third, 0)))).unwrap();
     assert!(super::later_runs::upload(&state).is_shown_as_rejected());
 }
+
+#[test]
+fn a_file_that_a_later_destination_lacks_does_not_read_as_processed() {
+    let mut state = sharing(guarded_with(send()));
+    let first = payment(&mut state, 1);
+    assert!(deliver(&mut state, first));
+    let other_site = guarded_with(step(ActionKind::Send, r#""site":"other""#));
+    apply(&mut state, [route("a", "file.received", other_site), resubmit(1)]);
+    let second = claimed(&mut state, 1, 1)[0];
+    apply(&mut state, [operate(second, EventAction::Cancel), resubmit(1)]);
+
+    let third = claimed(&mut state, 1, 1)[0];
+    change(&mut state, third, RunChange::Guard(Box::new(with_id("1"))));
+    ended(&mut state, third, WorkEnd::Returned);
+    state.apply(&operate(third, EventAction::Reject(decision(&state, third, 0)))).unwrap();
+    assert!(super::later_runs::upload(&state).is_shown_as_rejected());
+}
