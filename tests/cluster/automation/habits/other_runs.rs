@@ -49,3 +49,24 @@ async fn neither_the_attempt_nor_its_retry_reports_the_loss_of_a_file_that_anoth
     }
     Ok(())
 }
+
+#[tokio::test]
+async fn overlapping_runs_do_not_take_each_others_removals_for_a_mailbox() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    for round in 0..6 {
+        let name = format!("site{round}");
+        let server = monitor(&scene, &name, &[]).await?;
+        server.put("box/second", format!("second of {name}"));
+        let step = format!("fetch site={name} deletes stable_for=0s");
+        scene.run(&format!("schedule set alice {name}-too --every 1m --paused --step '{step}'")).await?;
+        scene.run("tm stop 1").await?;
+        scene.run(&format!("schedule run alice {name}")).await?;
+        scene.run(&format!("schedule run alice {name}-too")).await?;
+        scene.run("tm start 1").await?;
+        scene.drained(0).await?;
+    }
+    let dead = dead_letters(&scene).await?;
+    assert!(!dead.contains("In a mailbox"), "{dead}");
+    assert_eq!(scene.paths("alice").await?.len(), 12);
+    Ok(())
+}

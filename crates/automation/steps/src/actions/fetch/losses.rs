@@ -14,6 +14,8 @@ use super::tally::Tally;
 pub(super) const FETCHED_ELSEWHERE: &str = "another run has fetched it";
 const MAY_BE_LOST: &str = "it looked like a stored file, and is gone after a failed download. \
                            In a mailbox, a further message is lost: ask the partner how many were sent";
+const GONE_ELSEWHERE: &str = "stored earlier; another run has removed it or found it gone while it was read again. \
+                              If this is a mailbox, ask the partner how many were sent";
 const NO_CONTENTS: BlobId = BlobId(0);
 
 /// A download that has begun, and whose file is not stored.
@@ -67,6 +69,12 @@ impl Fetching<'_> {
         cause: &str,
         tally: &mut Tally,
     ) -> Result<(), StepFailure> {
+        if let Some(row) = self.latest_row(&file.path).filter(|_| !is_new && cause != OTHER_CHECKSUM)
+            && self.was_removed_elsewhere(&file.path, row).await?
+        {
+            tally.doubt(&file.path, GONE_ELSEWHERE);
+            return Ok(());
+        }
         if !is_new && (cause == OTHER_CHECKSUM || tally.is_second_read || self.is_in_mailbox(&file.path)) {
             tally.fail_without_retry(&file.path, MAY_BE_LOST);
             return Ok(());

@@ -3,12 +3,14 @@
 //! A mark exists from before the request until its outcome is in the log. Known mailboxes have [lasting marks](super::identical_messages).
 
 use flotilla_actors::ports::ProposalError;
-use flotilla_model::{BlobId, EventId, EventState, Feature, FetchedFile, RunChange, Sha256};
+use flotilla_model::{BlobId, EventId, EventState, Feature, FetchedFile, RemoteFate, RunChange, Sha256};
 use flotilla_sites::Session;
 
 use super::super::StepFailure;
 use super::Fetching;
 use super::known::hash;
+
+pub(super) const REMOVED_ELSEWHERE: &str = "another run has removed it, or found it gone";
 
 fn mark_name(blob: BlobId) -> Sha256 {
     hash(&blob.to_string())
@@ -60,6 +62,18 @@ impl Fetching<'_> {
     /// Whether another run is removing the stored file. Its request may already have exposed a next message.
     pub(super) fn is_removed_elsewhere(&self, blob: BlobId) -> bool {
         self.removal_value(blob).is_some_and(|value| value != self.own_value() && self.is_of_running_attempt(value))
+    }
+
+    /// Whether another run explains why the stored file of this row has disappeared during a download. In a known mailbox, the download
+    /// may have consumed a further message all the same.
+    pub(super) async fn was_removed_elsewhere(&self, path: &str, row: FetchedFile) -> Result<bool, StepFailure> {
+        if self.is_in_mailbox(path) {
+            return Ok(false);
+        }
+        // The other run's mark precedes its request, but this node may not have applied it yet.
+        self.run.steps.log.latest().await?;
+        let is_deleted = |now: FetchedFile| now.blob == row.blob && now.fate == RemoteFate::Deleted;
+        Ok(self.is_removed_elsewhere(row.blob) || self.latest_row(path).is_some_and(is_deleted))
     }
 
     fn own_value(&self) -> Sha256 {

@@ -17,6 +17,7 @@ use super::known::{has_listed_version, hash, listed_version, version_of};
 use super::losses::{FETCHED_ELSEWHERE, OpenDownload};
 use super::mailboxes::REPEAT_HELD;
 use super::one_file::{After, Downloaded, Removal, Taken, refusal};
+use super::open_removals::REMOVED_ELSEWHERE;
 use super::tally::Tally;
 
 /// The other half of a log entry is room for the list of downloads.
@@ -64,6 +65,8 @@ enum Novelty {
     },
     /// The download may be a further message with the stored contents. A person decides whether it is due twice.
     RepeatedMessage,
+    /// The stored file has disappeared, because another run has removed it.
+    RemovedElsewhere,
     /// This link makes the server list a stored file again.
     Linked(String),
     /// Storing the file could repeat it, and removing it could lose it.
@@ -112,9 +115,12 @@ impl Fetching<'_> {
         let mut new_files = Vec::new();
         for download in downloads {
             let mut novelty = self.compare(session, download).await?;
-            if !matches!(novelty, Novelty::Stored { .. })
-                && let Some(link) = Box::pin(self.repeating_link(download, &new_files)).await?
-            {
+            if let Novelty::Stored { row, .. } = novelty {
+                if matches!(download.after, After::Gone) && self.was_removed_elsewhere(&download.file.path, row).await?
+                {
+                    novelty = Novelty::RemovedElsewhere;
+                }
+            } else if let Some(link) = Box::pin(self.repeating_link(download, &new_files)).await? {
                 novelty = Novelty::Linked(link);
             }
             match novelty {
@@ -309,6 +315,10 @@ impl Fetching<'_> {
         let blob = match novelty {
             Novelty::Undecided(why) => {
                 tally.fail(path, why, false);
+                return None;
+            }
+            Novelty::RemovedElsewhere => {
+                tally.note(path, REMOVED_ELSEWHERE);
                 return None;
             }
             Novelty::Linked(link) => {
