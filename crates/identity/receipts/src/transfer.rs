@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use flotilla_model::administrators::UnitView;
+use flotilla_model::transfers::DeliveryStatus;
 use flotilla_model::{
     EventState, FileFault, KnownName, NameScope, Protocol, RESTORE_KIND, Receiver, State, StepReport, StepResult,
     Transfer, TransferState, UndeliveredKind, history, runs, transfers,
@@ -104,7 +105,7 @@ pub(crate) fn is_partly_delivered(state: &State, row: &Transfer) -> bool {
     let is_at_site = row.names().iter().any(|name| matches!(name.place, NameScope::Site { sent_ms: Some(_), .. }));
     // A rejection with a fault may have stopped the payment that the folder's owner was going to make.
     let is_shared = row.last_fault().is_none() && flotilla_model::gate::was_readable_in_share(state, row.id);
-    let has_left = is_at_site || !row.receivers().is_empty() || is_shared;
+    let has_left = is_at_site || transfers::has_reached_account(state, row) || is_shared;
     has_left && (has_current_rejection(row) || known_fault(state, row).is_none())
 }
 
@@ -218,7 +219,8 @@ fn send(state: &State, row: &Transfer, name: &KnownName, reader: &Reader) -> Opt
 fn placements(state: &State, row: &Transfer, reader: &Reader) -> Vec<Delivery> {
     let mut seen: BTreeSet<_> =
         row.receivers().iter().map(|receiver| &receiver.account).chain([&row.account]).collect();
-    let mut placements: Vec<_> = row.receivers().iter().map(|receiver| placement(state, receiver, reader)).collect();
+    let mut placements: Vec<_> =
+        row.receivers().iter().map(|receiver| placement(state, row, receiver, reader)).collect();
     for name in row.names() {
         let NameScope::Account(account) = &name.place else { continue };
         if !seen.insert(account) {
@@ -238,11 +240,17 @@ fn placements(state: &State, row: &Transfer, reader: &Reader) -> Vec<Delivery> {
     placements
 }
 
-fn placement(state: &State, receiver: &Receiver, reader: &Reader) -> Delivery {
+fn placement(state: &State, row: &Transfer, receiver: &Receiver, reader: &Reader) -> Delivery {
     let visible = reader.sees_account(state, &receiver.account, receiver.at_ms).then_some(receiver);
+    let outcome = match transfers::status_of_placement(state, row, receiver) {
+        DeliveryStatus::Delivered => Outcome::Completed,
+        DeliveryStatus::InProgress => Outcome::Unfinished,
+        DeliveryStatus::OutcomeUnknown => Outcome::InDoubt,
+        DeliveryStatus::Failed | DeliveryStatus::GivenUp => Outcome::Failed,
+    };
     Delivery {
         kind: "placement",
-        outcome: Outcome::Completed,
+        outcome,
         recipient: visible.map_or(Party::Withheld, |one| Party::Account { account: one.account.to_string() }),
         path: visible.map(|one| one.path.to_string()),
         at: Some(time(receiver.at_ms)),

@@ -209,6 +209,10 @@ impl Transfer {
         !is_known && !self.may_lack_receivers()
     }
 
+    pub(crate) fn remove_receiver(&mut self, account: &AccountName) {
+        self.arrival.change(|notes| notes.receivers.retain(|one| one.account != *account));
+    }
+
     pub(crate) fn add_receiver(&mut self, receiver: &Receiver) {
         if self.is_new_receiver(&receiver.account) {
             self.arrival.change(|notes| {

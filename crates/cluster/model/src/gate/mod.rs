@@ -171,7 +171,9 @@ pub(crate) use verdicts::{
     note_lost_name, note_resubmission, note_unchecked_name, reopened_file, withdraw_file, withdraw_folder,
 };
 pub use withheld_copies::was_readable_in_share;
-pub(crate) use withheld_copies::{CopySearch, note_readable_copies, stopped_copy};
+pub(crate) use withheld_copies::{
+    CopySearch, has_only_withheld_copies, note_lost_copy, note_readable_copies, stopped_copy,
+};
 
 /// The standings of files and their deliveries.
 #[derive(Clone, Default)]

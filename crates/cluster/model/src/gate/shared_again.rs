@@ -74,7 +74,7 @@ fn delivering_routes<'a>(state: &'a State, account: &'a AccountName) -> impl Ite
 }
 
 /// Whether a schedule of any account may be going to take one of the upload's names to a destination that lacks the file.
-fn awaits_later_run(state: &State, upload: &Transfer) -> bool {
+pub(super) fn awaits_later_run(state: &State, upload: &Transfer) -> bool {
     let is_awaited = |account: &AccountName, path: &FilePath| {
         state.file(account, path).filter(|entry| entry.transfer == upload.id).is_some_and(|entry| {
             let one = WorkFile { account: account.clone(), file: entry.subject(path.clone()) };

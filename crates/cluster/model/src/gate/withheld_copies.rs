@@ -9,9 +9,9 @@ use crate::files::{FileRecord, OwnedPath, Walk};
 use crate::ids::TransferId;
 use crate::names::AccountName;
 use crate::queue::EventRecord;
-use crate::routes::Step;
+use crate::routes::{Step, passing_steps};
 use crate::state::State;
-use crate::transfers::{self, NameScope};
+use crate::transfers::{self, KnownName, MarkChange, NameScope, Transfer, Undelivered};
 use crate::{Feature, reconciliation};
 
 const SEARCHED_FILES_MAX: usize = 100_000;
@@ -54,8 +54,41 @@ pub(super) fn has_withheld_copy(state: &State, file: TransferId) -> bool {
     state.gate.records_of(file).any(|(_, record)| record.has_withheld_copy())
 }
 
+/// The account whose folder the recipient is.
+fn owner_of(state: &State, recipient: &Recipient) -> Option<AccountName> {
+    match recipient {
+        Recipient::SharedFolder(digest) => share_with_digest(state, *digest).map(|share| share.owner),
+        Recipient::Account(account) => AccountName::parse(account).ok(),
+        _ => None,
+    }
+}
+
+/// Whether the file has entered the account's folders, but only as copies that have not been readable yet.
+pub(crate) fn has_only_withheld_copies(state: &State, file: TransferId, account: &AccountName) -> bool {
+    let is_there = |key: &DeliveryKey| owner_of(state, &key.recipient).as_ref() == Some(account);
+    // A run without a guard has left no record of its copy.
+    let is_from_earlier_run = |row: &Transfer| {
+        row.receivers().iter().any(|one| one.account == *account && row.resubmitted_from(one.at_ms + 1).is_some())
+    };
+    has_withheld_copy(state, file) && !state.transfer(file).is_some_and(is_from_earlier_run) && {
+        let mut records = state.gate.records_of(file).filter(|(key, _)| is_there(key)).peekable();
+        records.peek().is_some() && records.all(|(_, record)| record.is_withheld)
+    }
+}
+
 /// Takes the copies that were never readable out of the record.
 fn forget_copies(state: &mut State, key: &DeliveryKey) {
+    if let Some(owner) =
+        owner_of(state, &key.recipient).filter(|owner| has_only_withheld_copies(state, key.file, owner))
+        && state
+            .gate
+            .records_of(key.file)
+            .filter(|(_, record)| record.is_withheld)
+            .all(|(other, _)| other == key || owner_of(state, &other.recipient).as_ref() != Some(&owner))
+        && !may_lie_elsewhere_in_share(state, key.file)
+    {
+        state.transfers.change(key.file, |row| row.remove_receiver(&owner));
+    }
     if state
         .gate
         .deliveries
@@ -153,6 +186,41 @@ pub(crate) fn note_readable_copies(state: &mut State, event: &EventRecord) {
         }
         report_copies(state, event, step, file, &copies);
     }
+}
+
+/// Marks the upload of a completed run if its only delivery was a copy that left its shared folder before anybody could read it.
+pub(crate) fn note_lost_copy(state: &mut State, event: &EventRecord) {
+    let steps = &event.route.steps;
+    if state.partners.groups().is_empty() || !event.route.has_guard() || passing_steps(steps).next().is_some() {
+        return;
+    }
+    let Some(row) = event.file().and_then(|own| state.transfer(own.transfer)) else { return };
+    let checked = &steps[..steps.iter().rposition(Step::is_check).unwrap_or(0)];
+    let is_in_share = |name: &KnownName| matches!(&name.place, NameScope::Account(account) if state.share_around(account, &name.path).is_some());
+    let file = row.id;
+    let is_present =
+        |name: &KnownName| state.file(&row.account, &name.path).is_some_and(|entry| entry.transfer == file);
+    let is_lost = state.formats().has(Feature::BalancedDays)
+        && checked.iter().any(|step| !step.is_check())
+        && row.names().iter().any(is_in_share)
+        && !row.names().iter().any(|name| is_in_share(name) && is_present(name))
+        && event.account == row.account
+        && row.receivers().is_empty()
+        && !state.runs.run_notes(event.id).is_some_and(|notes| notes.repeats_processed)
+        && !super::certainty::may_have_arrived(state, file)
+        && row.mark().is_none()
+        && !may_lie_elsewhere_in_share(state, file)
+        && !super::shared_again::awaits_later_run(state, row);
+    if is_lost {
+        transfers::change_mark(state, file, MarkChange::Set(Undelivered::Gone));
+        reconciliation::note_unread(state, file);
+    }
+}
+
+/// Whether the sender itself has put the file into a shared folder, which leaves no record of a step.
+fn may_lie_elsewhere_in_share(state: &State, file: TransferId) -> bool {
+    state.gate.standings.get(&file).is_some_and(|row| !row.shared_by_sender.is_empty())
+        || state.transfer(file).is_none_or(|row| state.share_around(&row.account, &row.path).is_some())
 }
 
 fn report_copies(state: &mut State, event: &EventRecord, step: u32, file: TransferId, copies: &[DeliveryKey]) {

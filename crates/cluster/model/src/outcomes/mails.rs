@@ -77,7 +77,7 @@ fn may_have_left_before(state: &State, run: &EventRecord, file: TransferId) -> b
     });
     has_report
         || run.file().is_none()
-        || !transfer.receivers().is_empty()
+        || crate::transfers::has_reached_account(state, transfer)
         || run.route.steps.iter().take(state.runs.open_step(run) as usize + 1).any(Step::has_several_destinations)
         || notes.is_some_and(|notes| notes.repeats_processed)
         || (state.runs.run_failure(run.id).is_some() && has_fallback(run))

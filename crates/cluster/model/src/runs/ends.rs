@@ -46,6 +46,7 @@ pub(crate) fn finish_event_sparing(
         gate::note_readable_upload(state, &event);
         gate::note_unread_upload(state, &event);
         gate::note_stranded_upload(state, &event);
+        gate::note_lost_copy(state, &event);
     } else if failure.is_some() {
         gate::note_checks(state, &event, state.runs.open_step(&event));
         gate::note_cancellation(state, &event);

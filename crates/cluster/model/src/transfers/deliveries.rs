@@ -322,6 +322,10 @@ pub fn deliveries_of(state: &State, row: &Transfer) -> Vec<TransferDelivery> {
 
 /// The owner of a shared folder has not got a guarded file that it was never allowed to read.
 fn status_at(state: &State, row: &Transfer, receiver: &Receiver) -> DeliveryStatus {
+    let placed = status_of_placement(state, row, receiver);
+    if placed != DeliveryStatus::Delivered {
+        return placed;
+    }
     let is_in_share = || {
         let shares = state.shares_owned_by(&receiver.account);
         shares.iter().any(|share| receiver.path.folders().any(|folder| folder == share.folder.as_str()))
@@ -336,6 +340,23 @@ fn status_at(state: &State, row: &Transfer, receiver: &Receiver) -> DeliveryStat
     } else {
         DeliveryStatus::Delivered
     }
+}
+
+/// A receiver counts as served unless it has only a copy that a step has shared before its checks.
+pub fn status_of_placement(state: &State, row: &Transfer, receiver: &Receiver) -> DeliveryStatus {
+    let has_ended = || row.event.is_none_or(|run| !state.queue.events().contains(&run));
+    if !crate::gate::has_only_withheld_copies(state, row.id, &receiver.account) {
+        DeliveryStatus::Delivered
+    } else if has_ended() && state.gate.has_bar(row.id) {
+        DeliveryStatus::GivenUp
+    } else {
+        DeliveryStatus::InProgress
+    }
+}
+
+/// Whether another account has got the file, and was allowed to read it.
+pub fn has_reached_account(state: &State, row: &Transfer) -> bool {
+    row.receivers().iter().any(|receiver| status_of_placement(state, row, receiver) == DeliveryStatus::Delivered)
 }
 
 /// The sites and other destinations that have got a file, or a part of it, although it is shown as failed or held.

@@ -89,6 +89,9 @@ fn add_logged(state: &State, row: &Transfer, all: &mut BTreeSet<EarlierDelivery>
         is_under_way: false,
     };
     for receiver in row.receivers() {
+        if super::status_of_placement(state, row, receiver) != super::DeliveryStatus::Delivered {
+            continue;
+        }
         let destination = Destination::account(receiver.account.as_str()).to_string();
         let is_archived = |one: &EarlierDelivery| one.destination == destination && one.at_ms <= receiver.at_ms;
         if !all.iter().any(is_archived) {

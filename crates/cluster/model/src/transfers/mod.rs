@@ -50,7 +50,9 @@ use crate::correction::Correction;
 pub use crate::protocol::Protocol;
 pub use crate::recovery::restore_gaps_ms;
 pub(crate) use counting::{DROPPED_PER_TICK, count_delivery, count_final_name, count_new_transfer};
-pub use deliveries::{DeliveryStatus, TransferDelivery, deliveries_of, sites_despite_problem};
+pub use deliveries::{
+    DeliveryStatus, TransferDelivery, deliveries_of, has_reached_account, sites_despite_problem, status_of_placement,
+};
 pub(crate) use deliveries::{note_delivery, note_missing_delivery};
 pub use earlier_deliveries::{EarlierDeliveries, EarlierDelivery, earlier_deliveries};
 pub(crate) use file_names::NameBound;

@@ -23,7 +23,7 @@ pub enum TransferRejection {
     StoppedCopiesRemain { transfer: TransferId, remedy: String },
     #[error(
         "transfer {transfer} has been readable in a shared folder, and its route would put another copy there before its checks: \
-         put that step after the last `guard`, `hold` or `fail`, or use `transfer resubmit --to SITE`"
+         put that step after the last `guard`, `hold` or `fail`; `transfer resubmit --to SITE` repeats only an earlier delivery to a site"
     )]
     SharedBeforeChecks { transfer: TransferId },
 }

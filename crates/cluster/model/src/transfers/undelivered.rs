@@ -133,7 +133,7 @@ impl Undelivered {
             Self::ReplacedInDoubt => "a later copy has taken the place of the file, with no delivery on record; \
                 the records are incomplete, so the receiver may have both"
                 .to_owned(),
-            Self::Gone => "the file was moved, overwritten or deleted before a schedule took it".to_owned(),
+            Self::Gone => "the file was moved, overwritten or deleted before its delivery".to_owned(),
             Self::PartGone => "a part of the file was overwritten, moved or deleted before a schedule took it; \
                 the other parts are not affected, so do not send the whole file again"
                 .to_owned(),

@@ -3,6 +3,7 @@
 use super::reconciliation::{counts, so_far};
 use super::shares::{finishes, is_withheld, place, sharing};
 use super::*;
+use crate::account_settings::{group, with};
 use crate::guards::resubmit;
 
 fn copy_to_share() -> Step {
@@ -254,4 +255,35 @@ fn a_file_that_a_later_destination_lacks_does_not_read_as_processed() {
     ended(&mut state, third, WorkEnd::Returned);
     state.apply(&operate(third, EventAction::Reject(decision(&state, third, 0)))).unwrap();
     assert!(super::later_runs::upload(&state).is_shown_as_rejected());
+}
+
+#[test]
+fn the_owner_of_a_shared_folder_has_a_members_copy_only_once_it_is_readable() {
+    use transfers::DeliveryStatus::{Delivered, GivenUp, InProgress};
+
+    let statuses = |state: &State| -> Vec<_> {
+        let row = super::later_runs::upload(state);
+        row.receivers().iter().map(|one| transfers::status_of_placement(state, row, one)).collect()
+    };
+    for (ending, expected) in [("release", vec![Delivered]), ("reject", vec![GivenUp]), ("delete", Vec::new())] {
+        let mut state = cluster([ActionKind::Guard, ActionKind::Copy, ActionKind::Hold].map(action).to_vec());
+        let folders = StoredSetting::SharedFolders(vec![crate::shared_folders::shared("box", "b", "box")]);
+        apply(
+            &mut state,
+            [group("senders", vec![folders]), with("a", vec![StoredSetting::Groups(vec![name("senders")])])],
+        );
+        let id = payment(&mut state, 1);
+        share_and_hold(&mut state, id, "box/x");
+        assert_eq!(statuses(&state), [InProgress]);
+
+        if ending == "delete" {
+            apply(&mut state, [super::later_runs::remove("b", "box/x")]);
+        }
+        if ending == "reject" {
+            state.apply(&operate(id, EventAction::Reject(decision(&state, id, 0)))).unwrap();
+        } else {
+            assert!(release(&mut state, id, 0));
+        }
+        assert_eq!(statuses(&state), expected, "{ending}");
+    }
 }

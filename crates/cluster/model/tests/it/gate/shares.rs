@@ -136,6 +136,10 @@ fn a_copy_that_is_deleted_before_its_checks_is_no_delivery() {
     apply(&mut state, [super::later_runs::remove("a", "out/day/x")]);
     assert!(release(&mut state, id, 0));
     assert_eq!(gate::own_copies(&state, TransferId(1)), Some(0));
+    ended(&mut state, id, WorkEnd::Done);
+    let undelivered = state.undelivered(super::later_runs::upload(&state));
+    assert_eq!(undelivered.map(|why| why.kind), Some(UndeliveredKind::DeliverySkipped));
+    assert_eq!(counts(&so_far(&state)), [0, 1, 0, 0, 1, 0]);
 }
 
 #[test]
