@@ -126,7 +126,13 @@ impl World {
         {
             let Some(run) = self.state.queue.events().get(&event.run_id()) else { continue };
             let is_paused = matches!(run.state, EventState::Ready { .. }) || self.asks_about_late_mail(run);
-            if run.route.steps.contains(&Step::OnFailure) && !is_paused && !self.reported.contains(&event.id) {
+            let is_mail_given_up =
+                matches!(&run.state, EventState::Dead { reason, .. } if reason.contains("failed too: given up"));
+            if run.route.steps.contains(&Step::OnFailure)
+                && !is_paused
+                && !is_mail_given_up
+                && !self.reported.contains(&event.id)
+            {
                 silent.extend(self.files_of(event));
             }
         }

@@ -385,3 +385,17 @@ fn a_released_twin_is_delivered_after_its_batch_has_ended_over_the_withdrawn_one
     assert_eq!(world.ledger.violations, []);
     assert_eq!(world.ledger.arrivals, Receiver::SITES.map(|site| (site, 2)));
 }
+
+#[test]
+fn a_mail_about_a_second_failure_may_be_given_up_when_its_node_dies() {
+    let actions = [
+        Site(Receiver::Host, Condition::Refusing),
+        twin(1),
+        Work,
+        Operator(All(Verb::RetryWithCurrentRoute)),
+        WorkPartly { on: Target::Delivery(1, Receiver::Host), moves: 4 },
+        WorkPartly { on: Target::Run(1), moves: 3 },
+        NodeDies,
+    ];
+    check(Setup { has_lowest_limits: true, ..plain(Flow::TwoSites) }, &actions);
+}
