@@ -189,7 +189,7 @@ async fn identical_contents_stay_after_a_crash_during_their_removal() -> Result<
 async fn the_result_names_identical_contents_after_a_crash_during_the_removal() -> Result<()> {
     let mut scene = Scene::automated(1, &[]).await?;
     scene.run("param set Delivery.whenInDoubt deliver").await?;
-    crash_during_removal(&mut scene).await?;
+    let _server = crash_during_removal(&mut scene).await?;
     scene.shows("schedule show alice a1", "how many were sent").await?;
     assert_eq!(contents(&scene).await?, ["a1"]);
     Ok(())
